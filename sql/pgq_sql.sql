@@ -237,8 +237,9 @@ set local pgq_install.added_functions = '{
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
 "_advice_lock_key(text,bigint)", "_advice_session_state()",
 "_align_window(bigint,interval,interval)", "_all_lanes()",
-"_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)", "_apply_grants()",
-"_apply_import()", "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)",
+"_apply_definition(declared_schedule,schedule_definition)", "_apply_grants()", "_apply_import()",
+"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
 "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
@@ -295,9 +296,9 @@ set local pgq_install.added_functions = '{
 "_check_schedule_runs(schedule,timestamp with time zone)",
 "_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
 "_check_step_record(jsonb)", "_check_stranded_work(queue)", "_check_task_counts(jsonb)",
-"_check_times(text,interval,text)", "_check_topic(text)",
+"_check_times(text,interval,text)", "_check_topic(text)", "_checked_definition(jsonb)",
 "_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
-"_checked_request(job_request)",
+"_checked_request(job_request)", "_checked_schedule(schedule,jsonb)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)",
 "_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)",
@@ -325,16 +326,16 @@ set local pgq_install.added_functions = '{
 "_death_findings()",
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
 "_declaration_items(schedule_declaration,jsonb[],boolean)",
-"_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
-"_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
-"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])",
-"_defers_maintenance()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
-"_delete_dormant_schedules(text[])", "_delete_expired_history(regclass,date,integer)",
-"_delete_for_replace(bigint)", "_delete_links(bigint[])",
-"_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
-"_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
-"_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)", "_doublings(double precision)",
-"_drop_legacy_tables()", "_drop_queue(queue,boolean)",
+"_declaration_status(schedule_declaration)", "_declare_definition(jsonb,text,text[])",
+"_declare_schedule(schedule_declaration,jsonb)", "_declined_locks()",
+"_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)", "_defer_link_flag(bigint)",
+"_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])", "_defers_maintenance()",
+"_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)", "_delete_dormant_schedules(text[])",
+"_delete_expired_history(regclass,date,integer)", "_delete_for_replace(bigint)",
+"_delete_links(bigint[])", "_delete_moved_queues(bigint[],bigint[],integer)",
+"_delete_moved_schedules(text[])", "_delete_queue_rows(bigint,integer)", "_delete_schedule(text)",
+"_delete_side_rows(bigint[])", "_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)",
+"_doublings(double precision)", "_drop_legacy_tables()", "_drop_queue(queue,boolean)",
 "_due_before_wait(bigint,timestamp with time zone)",
 "_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)",
 "_duration_option(jsonb,text,boolean)", "_early_objects()",
@@ -345,7 +346,7 @@ set local pgq_install.added_functions = '{
 "_error_message(text)", "_error_pattern(text)", "_evaluate_dependencies(bigint[],bigint)",
 "_evaluate_next_in_groups(queue,text[],bigint)", "_evaluate_next_in_lanes(bigint,integer,bigint)",
 "_excess_privileges()", "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])",
-"_expected_indexes()", "_expire_in_batches(integer,integer)",
+"_expected_indexes()", "_expire_dormant_schedules(integer)", "_expire_in_batches(integer,integer)",
 "_expire_in_queue(bigint,integer,boolean)", "_expire_oldest_jobs(integer)",
 "_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
@@ -424,13 +425,15 @@ set local pgq_install.added_functions = '{
 "_is_due_soon(timestamp with time zone,timestamp with time zone)",
 "_is_frequent(schedule,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_key_held(bigint,text)",
-"_is_letter_link(boolean,text)", "_is_maintained_by_others(bigint)", "_is_moving()",
+"_is_letter_link(boolean,text)", "_is_live_declarer(text,timestamp with time zone)",
+"_is_maintained_by_others(bigint)", "_is_moving()",
 "_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
 "_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
 "_is_queue_pattern(text)", "_is_read_committed()", "_is_refunded(bigint,bigint)",
-"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
+"_is_same_application(schedule_declaration,text,text[])",
+"_is_same_service(text,text[],text,text[])", "_is_small_json(jsonb)",
 "_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)",
 "_is_tenant(bigint,text)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
 "_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
@@ -511,8 +514,8 @@ set local pgq_install.added_functions = '{
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
 "_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_findings()",
 "_notify_if_idle(bigint)", "_notify_job_queues(bigint[])",
-"_notify_of_jobs(bigint,boolean,boolean)", "_notify_queue_change(queue,boolean)",
-"_notify_running(bigint[])", "_notify_waiters()", "_now()",
+"_notify_of_jobs(bigint,boolean,boolean)", "_notify_of_tick(schedule)",
+"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)",
 "_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
@@ -535,7 +538,8 @@ set local pgq_install.added_functions = '{
 "_preview_dependents(bigint[])", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
 "_prune_parked_ranks(bigint,text,bigint)", "_prune_schedule(text,timestamp with time zone)",
-"_publish_each(queue[],job_request)", "_purge_by_own_retention(bigint,integer)",
+"_prune_unlisted(text)", "_publish_each(queue[],job_request)",
+"_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
 "_purge_dead_jobs(queue,integer)",
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
@@ -543,7 +547,7 @@ set local pgq_install.added_functions = '{
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
 "_queue_limits(bigint)", "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()",
 "_queue_run_limit(bigint)", "_queue_tail(bigint,timestamp with time zone)",
-"_queues_of_limits(text[])", "_queues_to_export(text[])",
+"_queues_of_limits(text[])", "_queues_of_service(declared_schedule)", "_queues_to_export(text[])",
 "_rank_lock_key(timestamp with time zone,integer)", "_rate_limited_until(queue,throttle)",
 "_read_dead_letter(bigint)", "_reader_findings()",
 "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
@@ -575,20 +579,20 @@ set local pgq_install.added_functions = '{
 "_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
 "_rejoin_absent_parent(bigint[],bigint)", "_relation_classes()", "_release_advice_lock()",
 "_release_keys(loose_end[],boolean)", "_release_keys_and_slots(loose_end[],boolean)",
-"_release_suspects(bigint[],text)", "_release_to_wait(bigint,bigint,timestamp with time zone)",
-"_released_failures(bigint)", "_remove_drained_lanes(bigint,integer)",
-"_remove_jobs(bigint,boolean)", "_renew_budget(text)", "_renewable_rows(integer)", "_repair()",
-"_repair_job_links(bigint[],integer)", "_replace_job(job,queue,job_request)",
-"_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
-"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])",
-"_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
-"_require_group_key(text)", "_require_limits(text[])", "_require_live_jobs(bigint[])",
-"_require_read_committed(text)", "_required_privileges()",
-"_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
-"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
-"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_release_suspects(bigint[],text)", "_release_ticks(text)",
+"_release_to_wait(bigint,bigint,timestamp with time zone)", "_released_failures(bigint)",
+"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
+"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
+"_replace_job(job,queue,job_request)", "_replacement_committed()",
+"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
+"_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])", "_requeue_parents(job[])",
+"_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
+"_require_limits(text[])", "_require_live_jobs(bigint[])", "_require_read_committed(text)",
+"_required_privileges()", "_reserve_key(bigint,text,boolean,boolean)",
+"_reserve_keys(bigint,text[],boolean,boolean)", "_reserve_outbox_keys(queue,jsonb[])",
+"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
-"_restart_period(declared_schedule,boolean,timestamp with time zone)",
+"_resolve_schedule(text)", "_restart_period(declared_schedule,boolean,timestamp with time zone)",
 "_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
 "_restore_dependents(bigint[])", "_restore_links(bigint[])", "_restore_obstacle(done_job,bigint[])",
 "_restore_queue_lanes(bigint)", "_retry_error(bigint,timestamp with time zone,text)",
@@ -613,21 +617,24 @@ set local pgq_install.added_functions = '{
 "_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)",
 "_scan_dead_letters(bigint,integer)", "_scan_in_turn(queue,integer,boolean,boolean,bigint)",
 "_scan_jobs(jsonb,bigint[],bigint,integer,text[])", "_scan_substates(bigint[],integer,boolean)",
-"_schedule_dead_purges(bigint[])", "_schedule_edited()", "_schedule_findings()",
+"_schedule_conflicts(timestamp with time zone)", "_schedule_dead_purges(bigint[])",
+"_schedule_declarers(text,timestamp with time zone)", "_schedule_edited()", "_schedule_findings()",
 "_schedule_from_json(jsonb)",
 "_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
-"_schema_comment()", "_schema_functions()", "_schema_relations()",
+"_schedule_state_columns()", "_schema_comment()", "_schema_functions()", "_schema_relations()",
 "_search_history_index(jsonb,integer)", "_search_jobs(jsonb,bigint,integer,bigint,integer)",
 "_search_payload_index(text,jsonb,integer)", "_search_state_index(jsonb,integer)",
 "_seconds(double precision)", "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)",
-"_set_advice_state(jsonb)", "_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])",
-"_set_deferred_maintenance(boolean)", "_set_import_lines_read(bigint)",
-"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
-"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
-"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
-"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
-"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
-"_setting_hint(text)", "_setting_name(text)",
+"_service_runs(declared_schedule,timestamp with time zone)", "_set_advice_state(jsonb)",
+"_set_budget(jsonb)", "_set_declarer(declared_schedule,text,text[],text)",
+"_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
+"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
+"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
+"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
+"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
+"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
+"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_setting_hint(text)",
+"_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_crashes(bigint[],bigint[],text[],interval[])",
 "_settle_failures(bigint[],bigint[],text[],interval[],boolean)",
@@ -644,7 +651,8 @@ set local pgq_install.added_functions = '{
 "_starts_with_blocked_groups(queue)", "_starts_with_expired_job(bigint,timestamp with time zone)",
 "_state_names()", "_step_failure_value(step_failure)", "_step_findings(bigint[])",
 "_steps_digest(bigint)", "_still_matching(jsonb,bigint[])", "_storage_classes(boolean)",
-"_storage_findings()", "_store_side_options(bigint[],jsonb)",
+"_storage_findings()", "_store_definition(jsonb,text,text[],timestamp with time zone)",
+"_store_schedule(schedule,jsonb,timestamp with time zone)", "_store_side_options(bigint[],jsonb)",
 "_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
 "_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
 "_subtree_ids(bigint[])", "_successor(bigint)",
@@ -884,11 +892,11 @@ set local pgq_install.added_relations = '{
 {dead_job,7b9ef13b0d61165bc0c7717cc0895e5c}, {dead_jobs,06fc5fbdbcc954ba0087025a0688d43d},
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
 {death_count,b7d035217419e862b8545de4f1bdca52},
-{declared_schedule,291d7109a6d0b2988bc769c044aa27e6}, {dedup,e6b4034e42c98ffc40632daafd582462},
+{declared_schedule,232280c1049aea1726b4050a35d5542a}, {dedup,e6b4034e42c98ffc40632daafd582462},
 {dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
 {done_job,0db58fe07e06cbf60c14ca1ec479c4c8}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
-{dormant_schedules,01db1f9304cfd569f5c94eb561fbb02b}, {epoch,f13ebe6408fb043f6dbd8f1c820e7f40},
+{dormant_schedules,b9d35f3705a4c59de816e4c3179b68cd}, {epoch,f13ebe6408fb043f6dbd8f1c820e7f40},
 {failure_hook,86e9eb242d092ba06eaa7ca02e061711}, {follow_up,4b8047672119c9ac311c3665cbec92e6},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
@@ -922,6 +930,7 @@ set local pgq_install.added_relations = '{
 {retry_state,66b8544c2e314a5f67d77cabdb04715a}, {routine,a13157d35246390dc8a1ba1d8716b79f},
 {run_limit,b371dbf0bba58d259f6c864b14258554}, {schedule,5d2445cec6a7a5a74a1892405e631438},
 {schedule_declaration,551df5aece522371fb74df04a12eb1d2},
+{schedule_definition,b499c1df34abd24e94fae76141a159c7},
 {schedule_option,2848c87ee632265a12ef999644659197},
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db},
@@ -2526,7 +2535,7 @@ comment on column schedule.changed_at is 'Database time of creation or of the la
 comment on column schedule.paused is 'Whether the schedule is paused; tick_at is then infinity.';
 comment on column schedule.tick_at is 'The first unprocessed tick.';
 comment on column schedule.due_at is
-  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
+  'When to process tick_at. It is later if the tick failed or is held, and infinity if dormant.';
 comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
 comment on column schedule.last_job_id is 'The job enqueued for last_run_at.';
 comment on column schedule.last_skip_at is
@@ -2544,8 +2553,9 @@ comment on table schedule_option is 'Job options of schedules. Written by schedu
 comment on column schedule_option.schedule is 'Name of the schedule.';
 comment on column schedule_option.options is 'The `options` that each tick passes to enqueue.';
 
--- schedule_declaration: the lists of schedules that applications have declared. A list that is here
--- and has been replaced identifies a worker that runs older code.
+-- schedule_declaration: a table that only the functions of release 0013 use.
+--
+-- Retired in release 0014. It remains for their calls that run during an upgrade.
 create table schedule_declaration (
   application text collate "C" not null,
   digest bytea not null,
@@ -2568,8 +2578,9 @@ comment on column schedule_declaration.replaced_at is
 comment on column schedule_declaration.refused_at is
   'When this list was last declared without effect; null while it is in force.';
 
--- schedule_owner: the application that last declared each schedule. A schedule that has no row
--- here, or a different changed_at, was written by a direct call of schedule.
+-- schedule_owner: a table that only the functions of release 0013 use.
+--
+-- Retired in release 0014. It remains for their calls that run during an upgrade.
 create table schedule_owner (
   schedule text collate "C" primary key,
   application text collate "C" not null,
@@ -2590,8 +2601,9 @@ comment on column schedule_owner.state is
 comment on column schedule_owner.changed_at is
   'changed_at of the schedule as it was declared, or the time at which it was pruned.';
 
--- pruned_pause: the schedules that were paused when declare_schedules pruned them. Only an admin
--- may end a pause, so a schedule that is created again with one of these names is paused.
+-- pruned_pause: a table that only the functions of release 0013 use.
+--
+-- Retired in release 0014. It remains for their calls that run during an upgrade.
 create table pruned_pause (
   schedule text collate "C" primary key,
   queue text collate "C" not null
@@ -2602,10 +2614,10 @@ comment on table pruned_pause is
 comment on column pruned_pause.schedule is 'Name of the schedule.';
 comment on column pruned_pause.queue is 'Name of its queue. The row moves with that queue.';
 
--- declared_schedule: the last worker that declared each schedule, and whether it is dormant.
+-- declared_schedule: which definition of each declared schedule applies, and who last declared it.
 --
--- A row applies only while its changed_at is that of the schedule. A schedule without such a row
--- never becomes dormant. The row is locked before that of the schedule.
+-- A row applies only while its changed_at is that of the schedule. It is locked before the row of
+-- the schedule, and its lock also protects the rows of schedule_definition.
 create table declared_schedule (
   schedule text collate "C" primary key,
   changed_at timestamptz not null,
@@ -2613,20 +2625,27 @@ create table declared_schedule (
   instance text collate "C",
   queues text[],
   dormant_since timestamptz,
-  restart_until timestamptz
+  restart_until timestamptz,
+  digest bytea,
+  application text collate "C",
+  first_application text collate "C"
 );
 
 comment on table declared_schedule is
-  'Dormancy of schedules. Written by declare_schedules and report_schedules.';
+  'State of declared schedules. Written by declare_schedules and report_schedules.';
 comment on column declared_schedule.schedule is 'Name of the schedule.';
 comment on column declared_schedule.changed_at is 'changed_at of the schedule as it was declared.';
-comment on column declared_schedule.declared_at is 'When declare_schedules last applied it.';
-comment on column declared_schedule.instance is 'The last worker that reported it, or null.';
-comment on column declared_schedule.queues is
-  'The queues that its last declarer served; null if they are unknown.';
+comment on column declared_schedule.declared_at is 'When its definition was last applied.';
+comment on column declared_schedule.instance is
+  'The last worker that declared it. Null for the schedule of a script, which always fires.';
+comment on column declared_schedule.queues is 'The queues that this worker served, or null.';
 comment on column declared_schedule.dormant_since is 'When it became dormant, or null.';
-comment on column declared_schedule.restart_until is
-  'If it is declared again before this time, its dormant ticks count as missed ticks.';
+comment on column declared_schedule.restart_until is 'Only the calls of release 0013 use this.';
+comment on column declared_schedule.digest is 'Hash of the definition that applies.';
+comment on column declared_schedule.application is
+  'The application of that worker or script, or null if it has no name.';
+comment on column declared_schedule.first_application is
+  'The first named application that had the schedule since it was last dormant, or null.';
 
 -- schedule_report: the schedules that each worker instance declares.
 --
@@ -2643,13 +2662,41 @@ create table schedule_report (
 
 comment on table schedule_report is 'Written and pruned by report_schedules.';
 comment on column schedule_report.instance is 'Identifies one run of a worker.';
-comment on column schedule_report.application is 'Name of the application, as in schedule_owner.';
+comment on column schedule_report.application is 'Name of the application, or null.';
 comment on column schedule_report.queues is 'Queue names and patterns that the worker serves.';
 comment on column schedule_report.schedules is 'The hash of each definition, by schedule name.';
 comment on column schedule_report.stopped is 'Whether the last report was the final one.';
 comment on column schedule_report.first_seen_at is 'Time of the first report.';
 comment on column schedule_report.silent_at is
-  'When the worker stopped or will have missed three reports; infinity without regular reports.';
+  'When the worker stopped or will have missed three reports.';
+
+-- schedule_definition: the definitions that were declared for each schedule.
+--
+-- Reports refer to them by hash, because the capability `worker` must not be able to enqueue.
+create table schedule_definition (
+  schedule text collate "C" not null,
+  digest bytea not null,
+  definition jsonb not null,
+  seen bigint not null,
+  applications text[] collate "C" not null,
+  queues text[],
+  tick_at timestamptz,
+  last_tick_at timestamptz,
+  primary key (schedule, digest)
+);
+
+comment on table schedule_definition is 'Definitions of schedules. Inserted by declare_schedules.';
+comment on column schedule_definition.schedule is 'Name of the schedule.';
+comment on column schedule_definition.digest is 'Hash of the definition as it was declared.';
+comment on column schedule_definition.definition is 'The arguments of schedule, as an object.';
+comment on column schedule_definition.seen is
+  'Numbers the definitions of one schedule in the order in which they were first declared.';
+comment on column schedule_definition.applications is 'The named applications that declared it.';
+comment on column schedule_definition.queues is
+  'The queues in the code that last declared it; null if they were not given.';
+comment on column schedule_definition.tick_at is
+  'The next tick when another definition last replaced this one, or null.';
+comment on column schedule_definition.last_tick_at is 'The last processed tick at that time.';
 
 -- queue_option: the settings that are given in `options` of create_queue and alter_queue.
 --
@@ -4767,6 +4814,8 @@ as $$
       '(queue, due_at)'),
     ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
       '(application, digest)'),
+    ('schedule_definition_pkey', 'schedule_definition', 'primary',
+      '(schedule, digest)'),
     ('schedule_option_pkey', 'schedule_option', 'primary',
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
@@ -4821,6 +4870,7 @@ begin
     '_advice_session_state()',
     '_advice_state()',
     '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
+    '_apply_definition(declared_schedule,schedule_definition)',
     '_await_predecessor(bigint,bigint)',
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
@@ -4837,6 +4887,8 @@ begin
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
+    '_checked_definition(jsonb)',
+    '_checked_schedule(schedule,jsonb)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
@@ -4849,9 +4901,11 @@ begin
     '_crash_limit(bigint)',
     '_death_findings()',
     '_declaration_items(schedule_declaration,jsonb[],boolean)',
+    '_declare_definition(jsonb,text,text[])',
     '_defer_reviews(bigint[])',
     '_delete_dormant_schedules(text[])',
     '_delete_expired_history(regclass,date,integer)',
+    '_delete_schedule(text)',
     '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
     '_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)',
@@ -4863,6 +4917,7 @@ begin
     '_evaluate_dependencies(bigint[],bigint)',
     '_evaluate_next_in_groups(queue,text[],bigint)',
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
+    '_expire_dormant_schedules(integer)',
     '_expired_lease_hint()',
     '_explain_named_limits(bigint,bigint,timestamp with time zone)',
     '_exported_schedules(bigint[])',
@@ -4894,12 +4949,14 @@ begin
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_frequent(schedule,timestamp with time zone)',
     '_is_key_held(bigint,text)',
+    '_is_live_declarer(text,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
+    '_is_same_service(text,text[],text,text[])',
     '_is_tenant(bigint,text)',
     '_is_valid_place(limit_place,timestamp with time zone)',
     '_is_worker_label(text)',
@@ -4943,6 +5000,7 @@ begin
     '_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
+    '_notify_of_tick(schedule)',
     '_notify_waiters()',
     '_open_write_budget()',
     '_own_place(bigint,text[],timestamp with time zone)',
@@ -4961,9 +5019,11 @@ begin
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
     '_prune_parked_ranks(bigint,text,bigint)',
+    '_prune_unlisted(text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queue_limits(bigint)',
     '_queues_of_limits(text[])',
+    '_queues_of_service(declared_schedule)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_rate_limited_until(queue,throttle)',
@@ -4978,9 +5038,11 @@ begin
     '_recovery_cursor_id(bigint)',
     '_relation_classes()',
     '_release_advice_lock()',
+    '_release_ticks(text)',
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
+    '_resolve_schedule(text)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -5002,15 +5064,22 @@ begin
     '_scale_sample(bigint,bigint,bigint)',
     '_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)',
     '_scan_in_turn(queue,integer,boolean,boolean,bigint)',
+    '_schedule_conflicts(timestamp with time zone)',
+    '_schedule_declarers(text,timestamp with time zone)',
+    '_schedule_state_columns()',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
+    '_service_runs(declared_schedule,timestamp with time zone)',
     '_set_advice_state(jsonb)',
+    '_set_declarer(declared_schedule,text,text[],text)',
     '_set_write_limit(bigint)',
     '_settle_crashes(bigint[],bigint[],text[],interval[])',
     '_settle_failures(bigint[],bigint[],text[],interval[],boolean)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_store_definition(jsonb,text,text[],timestamp with time zone)',
+    '_store_schedule(schedule,jsonb,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
     '_sweep_side_table(regclass,integer,interval,boolean,name)',
@@ -5063,6 +5132,7 @@ begin
     'named_limits',
     'operator_action',
     'parked_rank',
+    'schedule_definition',
     'schedule_report',
     'stopped_attempt']);
 end
@@ -25459,7 +25529,7 @@ comment on column dedup_keys.job_id is
 comment on column dedup_keys.until is
   'End of the dedup window; null if the key is held for the life of the job.';
 
--- dormant_schedules: the declared schedules that no live worker declares.
+-- dormant_schedules: the declared schedules whose service runs without them.
 create or replace view dormant_schedules as
 select s.name, s.queue, d.dormant_since
 from declared_schedule d
@@ -25467,11 +25537,11 @@ join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
 where d.dormant_since is not null;
 
 comment on view dormant_schedules is
-  'The schedules that enqueue no jobs because workers no longer declare them.';
+  'The schedules that enqueue no jobs because their service has run without declaring them.';
 comment on column dormant_schedules.name is 'Schedule name.';
 comment on column dormant_schedules.queue is 'Queue name.';
 comment on column dormant_schedules.dormant_since is
-  'When the schedule became dormant. A sweep deletes it 30 days later.';
+  'When the schedule became dormant. A sweep deletes it 30 days later, unless it is paused.';
 
 -- schedules: schedules with their next and latest ticks.
 create or replace view schedules as
@@ -25986,8 +26056,7 @@ begin
   if edited.tick_at <> before.tick_at then
     edited.due_at := edited.tick_at;
     edited.last_error := null;
-    perform _notify_of_jobs(q.id, can_start => edited.tick_at <= clock) from queue q
-    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+    perform _notify_of_tick(edited);
   end if;
 
   if edited.name <> before.name then
@@ -26069,38 +26138,6 @@ $$;
 
 comment on function _check_schedule is 'Private: validates the name and the misfire and overlap options of a schedule.';
 
--- _check_schedule_owner: rejects a definition that would replace the schedule of another named
--- application.
---
--- Locks:  none. The caller has locked schedule_declaration.
--- Raises: JQ004.
-create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  other constant text := (
-    select o.application
-    from schedule_owner o
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
-      and o.queues is null and o.application <> list.application
-      and o.digest <> _json_digest(definition)
-      and not exists (select from dormant_schedules d where d.name = s.name));
-begin
-  if other is not null then
-    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
-      using errcode = 'JQ004',
-        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
-          '--force-schedules, or call declare_schedules with force.', list.application);
-  end if;
-end
-$$;
-
-comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
-
 -- _check_schedule_runs: rejects a schedule that has no further tick.
 --
 -- Raises: 22023.
@@ -26165,134 +26202,104 @@ $$;
 
 comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
--- _declaration_items: returns the schedules of a list, and with a null definition those that its
--- named application no longer lists.
+-- _checked_schedule: validates the arguments of schedule, and returns them as they are stored.
 --
--- Locks:  none. The caller has locked schedule_declaration.
--- Notes:  overwritten means that a direct call has changed the schedule since it was declared.
-create or replace function _declaration_items(
-  list schedule_declaration,
-  definitions jsonb[],
-  name_is_shared boolean
-)
-returns table (
-  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
-  awaits_dormancy boolean
-)
+-- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023; the
+--         warning 01JQ1.
+create or replace function _checked_schedule(inout given schedule, inout options jsonb)
 language plpgsql
-stable
+volatile
 set search_path from current
 as $$
+declare
+  target constant queue := _find_queue(given.queue);
+  clock constant timestamptz := _now();
+  retries record;
 begin
-  return query
-  select n.name, n.definition, o.digest, s.name is not null,
-    s.changed_at <> o.changed_at and o.state <> 'pruned',
-    t.queues is not null and t.dormant_since is null
-  from (
-    select (d ->> 'name') collate "C", d from unnest(definitions) d
-    union all
-    select o.schedule, null
-    from schedule_owner o
-    -- A schedule that a direct call has changed no longer belongs to the application.
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where _is_same_application(list, o.application, o.queues)
-      and not name_is_shared
-      and o.state <> 'pruned'
-      and o.schedule <> all (list.schedules)
-  ) n (name, definition)
-  left join schedule_owner o on o.schedule = n.name
-  left join declared_schedule t on t.schedule = n.name
-  left join schedule s on s.name = n.name;
+  perform _check_schedule(given.name, given.misfire, given.misfire_window, given.overlap);
+  perform _check_times(given.cron, given.every, given.timezone);
+  perform _check_run_options(
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter);
+  if options ->> 'retry_for' is not null then
+    retries := _retry_settings(
+      options, coalesce(given.expires_in, target.expires_in), given.max_attempts,
+      given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
+      given.retry_jitter);
+    given.max_attempts := retries.max_attempts;
+    given.retry_backoff := retries.retry_backoff;
+    given.retry_factor := retries.retry_factor;
+    given.retry_delay := retries.retry_delay;
+    given.retry_max_delay := retries.retry_max_delay;
+    given.retry_jitter := retries.retry_jitter;
+    options := options - 'retry_for';
+  end if;
+  given.priority := coalesce(given.priority, 0);
+  perform _check_job(target, given.payload, _tick_headers(given.headers, given.name, clock),
+    given.priority, null, null);
+  perform _check_group(given.group_key);
+  perform _check_dedup(given.dedup_key, null, null, null, timed => false);
+  if target.policy <> 'standard' then
+    perform _apply_policy(target, null, null, given.dedup_key, given.group_key);
+  end if;
+  perform _apply_job_options(target, options);
+  if jsonb_strip_nulls(options) ?| '{external_id,dedup_aligned,dedup_offset}' then
+    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
+      using errcode = '22023';
+  end if;
+  options := nullif(jsonb_strip_nulls(options), '{}');
+
+  if _fixed_interval(given.every) is distinct from (
+    select s.every from schedule s where s.name = given.name)
+  then
+    perform _check_period('every', given.every);
+  elsif _has_months(given.every) then
+    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
+    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar',
+      given.name
+      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  end if;
+  given.times := _parse_cron(given.cron);
+  given.every := _fixed_interval(given.every);
+  given.timezone := case when given.cron is not null then coalesce(given.timezone, 'UTC') end;
+  given.misfire_window := _misfire_window(given.misfire, _fixed_interval(given.misfire_window));
+  given.misfire := coalesce(given.misfire, 'one');
+  given.overlap := coalesce(given.overlap, 'allow');
+  given.visibility_timeout := _fixed_interval(given.visibility_timeout);
+  given.expires_in := _fixed_interval(given.expires_in);
+  given.retry_delay := _fixed_interval(given.retry_delay);
+  given.retry_max_delay := _fixed_interval(given.retry_max_delay);
+  perform _check_schedule_runs(given, clock);
 end
 $$;
 
-comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
+comment on function _checked_schedule is 'Private: validates the arguments of schedule, and returns them as they are stored.';
 
--- _declaration_status: returns whether a list's outline is in force, and when the list was last
--- replaced, if ever. The outline is everything except payloads and headers.
+-- _delete_schedule: deletes a schedule with its options and definitions, and returns whether it
+-- existed.
 --
--- Locks:  none. The caller has locked schedule_declaration.
-create or replace function _declaration_status(
-  list schedule_declaration,
-  out in_force boolean,
-  out replaced_at timestamptz
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  in_force := exists (
-    select from schedule_declaration d
-    where d.application = list.application and d.outline = list.outline and d.replaced_at is null);
-  select max(d.replaced_at) into replaced_at
-  from schedule_declaration d
-  where d.application = list.application and d.outline = list.outline
-    -- Payloads and headers may differ at each start of the same code, so they only distinguish
-    -- lists whose outline is in force.
-    and (d.digest = list.digest or not in_force);
-end
-$$;
-
-comment on function _declaration_status is 'Private: returns whether a list''s outline is in force, and when the list was last replaced, if ever. The outline is everything except payloads and headers.';
-
--- _declare_schedule: stores one schedule of a list, makes the list's application its owner, and
--- returns whether the schedule has changed.
---
--- Locks:  as schedule; then the row of schedule_owner.
--- Raises: as _schedule_from_json.
-create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
+-- Locks:  its row of declared_schedule, then that of schedule; waits for a tick in progress.
+create or replace function _delete_schedule(schedule_name text)
 returns boolean
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  changed constant boolean := _schedule_from_json(definition);
+  existed boolean;
 begin
-  insert into schedule_owner
-  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
-  from schedule s where s.name = definition ->> 'name'
-  on conflict (schedule) do update
-  set (application, queues, digest, state, changed_at) = (
-    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
-  where schedule_owner is distinct from excluded;
-  -- schedule has deleted the previous row.
-  insert into declared_schedule (schedule, changed_at, declared_at)
-  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
-  return changed;
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
+  delete from schedule s where s.name = schedule_name collate "C";
+  existed := found;
+  if existed then
+    delete from schedule_option o where o.schedule = schedule_name collate "C";
+    delete from schedule_definition f where f.schedule = schedule_name collate "C";
+  end if;
+  return existed;
 end
 $$;
 
-comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
-
--- _delete_dormant_schedules: deletes those of the named schedules that are dormant.
---
--- Locks:  their rows of declared_schedule and schedule (SKIP LOCKED); as _prune_schedule.
-create or replace function _delete_dormant_schedules(names text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  dormant text;
-begin
-  for dormant in
-    select d.schedule
-    from declared_schedule d
-    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-    where d.schedule = any (names collate "C") and d.dormant_since is not null
-    for update skip locked
-  loop
-    perform _prune_schedule(dormant, _now());
-    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
-    delete from schedule_owner o where o.schedule = dormant collate "C";
-  end loop;
-end
-$$;
-
-comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
+comment on function _delete_schedule is 'Private: deletes a schedule with its options and definitions, and returns whether it existed.';
 
 -- _enqueue_tick: enqueues the job of a schedule for one tick, and returns the result of enqueue.
 --
@@ -26351,6 +26358,35 @@ end
 $$;
 
 comment on function _enqueue_tick is 'Private: enqueues the job of a schedule for one tick, and returns the result of enqueue.';
+
+-- _expire_dormant_schedules: deletes up to n schedules that have been dormant for 30 days.
+--
+-- Locks:  their rows of declared_schedule and schedule (SKIP LOCKED); as _delete_schedule.
+-- Notes:  A paused schedule stays, because only an admin may end a pause.
+create or replace function _expire_dormant_schedules(n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  expired text;
+begin
+  for expired in
+    -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
+    select s.name
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.dormant_since < _now() - interval '30 days' and not s.paused
+    limit n
+    for update skip locked
+  loop
+    perform _delete_schedule(expired);
+  end loop;
+end
+$$;
+
+comment on function _expire_dormant_schedules is 'Private: deletes up to n schedules that have been dormant for 30 days.';
 
 -- _find_schedule: locks and returns the schedule with the given name.
 --
@@ -26482,6 +26518,8 @@ comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for d
 -- Notes:  If several ticks are due, only the latest runs, unless misfire is `all`.
 --         If overlap, the dedup key or the queue's policy blocks one tick, it blocks all due ticks,
 --         so they are skipped together.
+--         A worker's schedule has one waiting job at a time while that worker is not live. If
+--         another live worker declares it, that one takes over with its next report.
 create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
 returns bigint
 language plpgsql
@@ -26500,14 +26538,24 @@ declare
   result record;
   new_job_id bigint;
   enqueued bigint := 0::bigint;
+  declared record;
+  due_again_at timestamptz;
 begin
-  -- tick_at stays, because _revive_schedule decides whether the ticks are skipped.
-  if exists (
-    select from declared_schedule d
-    where d.schedule = due.name and d.changed_at = due.changed_at and d.dormant_since is not null)
-  then
+  select d.dormant_since is not null as is_dormant,
+    d.instance is not null and not _is_live_declarer(d.instance, _now()) as lacks_worker
+  into declared
+  from declared_schedule d where d.schedule = due.name and d.changed_at = due.changed_at;
+  -- In both cases tick_at stays, so that misfire applies to the ticks that are held back.
+  if declared.is_dormant then
     update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
     return enqueued;
+  elsif declared.lacks_worker then
+    n := case when exists (
+        select from job j where j.id = due.last_job_id and not _has_started(j.token))
+      and _can_run(due.last_job_id) then 0 else 1 end;
+    -- A consumer that does not declare the schedule may start the waiting job.
+    due_again_at := least(
+      _next_tick(due.times, due.every, due.timezone, until), until + interval '1 minute');
   end if;
   if tick < until - due.misfire_window then
     tick := _next_tick(
@@ -26535,7 +26583,7 @@ begin
     tick := following;
   end loop;
   update schedule s
-  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
+  set tick_at = tick, due_at = greatest(tick, due_again_at), last_run_at = due.last_run_at,
     last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
   where s.name = due.name;
   return enqueued;
@@ -26569,27 +26617,6 @@ $$;
 
 comment on function _forget_lost_jobs is 'Private: clears the last job of each schedule, if unlogged storage has lost it.';
 
--- _forget_old_declarations: deletes the records of lists that were replaced, and of schedules that
--- were pruned, more than 30 days ago.
---
--- Locks:  those rows. The caller has locked schedule_declaration.
-create or replace function _forget_old_declarations(clock timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  cutoff constant timestamptz := clock - interval '30 days';
-begin
-  delete from schedule_declaration d where d.replaced_at < cutoff;
-  delete from schedule_owner o
-  where o.state = 'pruned' and o.changed_at < cutoff;
-end
-$$;
-
-comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
-
 -- _import_pause_note: returns the last_error of a schedule that an import has paused.
 create or replace function _import_pause_note()
 returns text
@@ -26619,29 +26646,22 @@ return coalesce(
 
 comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
 
--- _is_same_application: returns whether a name and queues belong to the application of a list.
--- Applications with one name are distinct only if both give queues and have none in common.
-create or replace function _is_same_application(
-  list schedule_declaration,
-  application text,
-  queues text[]
-)
+-- _is_live_declarer: returns whether a worker has neither stopped nor missed three reports of its
+-- schedules.
+create or replace function _is_live_declarer(instance text, clock timestamptz)
 returns boolean
-language sql
-immutable
-return application = (list).application collate "C"
-  and coalesce(queues && (list).queues collate "C", true);
-
-comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
-
--- _json_digest: returns a hash of a JSON value.
-create or replace function _json_digest(value jsonb)
-returns bytea
-language sql
+language plpgsql
 stable
-return sha256(convert_to(value::text, getdatabaseencoding()));
+set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule_report r
+    where r.instance = _is_live_declarer.instance collate "C" and r.silent_at > clock);
+end
+$$;
 
-comment on function _json_digest is 'Private: returns a hash of a JSON value.';
+comment on function _is_live_declarer is 'Private: returns whether a worker has neither stopped nor missed three reports of its schedules.';
 
 -- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
@@ -26687,46 +26707,6 @@ return coalesce(given, case when misfire = 'skip' then interval '2 minutes' end)
 
 comment on function _misfire_window is 'Private: returns the given misfire_window of a schedule, or else its default.';
 
--- _new_declaration: validates a list of schedules and returns its row for schedule_declaration.
---
--- Raises: 22023.
-create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
-returns schedule_declaration
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
-  sorted_queues constant text[] := array(select q from unnest(queues) q order by q collate "C");
-  list schedule_declaration;
-begin
-  if not coalesce(octet_length(application) between 1 and 200, false) then
-    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
-  end if;
-  if schedules is null or cardinality(queues) = 0 then
-    raise exception 'schedules must not be null, and queues must not be empty'
-      using errcode = '22023';
-  end if;
-  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
-    raise exception 'each schedule must be an object with a name of its own'
-      using errcode = '22023';
-  end if;
-
-  list.application := application;
-  list.queues := queues;
-  list.schedules := names;
-  list.digest := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d), sorted_queues));
-  list.outline := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
-    sorted_queues));
-  return list;
-end
-$$;
-
-comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
-
 -- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
 -- queue is paused.
 create or replace function _next_due(target queue)
@@ -26751,82 +26731,8 @@ $$;
 
 comment on function _next_due is 'Private: returns when the next schedule of a queue is due. Returns null if there is none or the queue is paused.';
 
--- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
---
--- Locks:  the rows of declared_schedule, schedule and schedule_owner, in that order.
-create or replace function _prune_schedule(schedule_name text, clock timestamptz)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  pruned schedule;
-begin
-  delete from declared_schedule d where d.schedule = schedule_name collate "C";
-  delete from schedule s using schedule_owner o
-  where s.name = schedule_name collate "C" and o.schedule = s.name
-    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
-    and o.changed_at = s.changed_at
-  returning s.* into pruned;
-  if not found then
-    return false;
-  end if;
-  -- A paused schedule is still paused if it is created again.
-  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
-  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
-  delete from schedule_option o where o.schedule = pruned.name;
-  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
-  return true;
-end
-$$;
-
-comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
-
--- _put_list_in_force: puts a list in force, and marks the lists that it replaces. `changed` names
--- the schedules that it has changed.
---
--- Locks:  the rows that change. The caller has locked schedule_declaration.
-create or replace function _put_list_in_force(
-  list schedule_declaration,
-  changed text[],
-  was_in_force boolean,
-  name_is_shared boolean,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if not was_in_force then
-    update schedule_declaration d set refused_at = null
-    where d.application = list.application and d.outline = list.outline
-      and d.refused_at is not null;
-  end if;
-
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (list.application, list.digest)
-    -- The name of an application may differ between two versions of its code, so a list under any
-    -- name is replaced if one of its schedules has changed.
-    and (d.schedules && changed collate "C"
-      or not name_is_shared and _is_same_application(list, d.application, d.queues));
-
-  insert into schedule_declaration as d values (list.*)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-end
-$$;
-
-comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
-
--- _revive_schedule: lets a schedule fire again if it is dormant.
---
--- Locks:  the row of declared_schedule, then that of schedule, if it is dormant.
-create or replace function _revive_schedule(schedule_name text)
+-- _notify_of_tick: notifies the idle consumers of a schedule's queue if its new tick is soon.
+create or replace function _notify_of_tick(changed schedule)
 returns void
 language plpgsql
 volatile
@@ -26834,82 +26740,122 @@ set search_path from current
 as $$
 declare
   clock constant timestamptz := _now();
-  dormant declared_schedule;
-  revived schedule;
 begin
-  select * into dormant from declared_schedule d
-  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
-  for update;
-  if not found then
-    return;
-  end if;
-  update declared_schedule d set dormant_since = null, restart_until = null
-  where d.schedule = dormant.schedule;
-  select * into revived from schedule s
-  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
-  for update;
-  if not found then
-    return;
-  end if;
-  if clock >= dormant.restart_until and revived.tick_at < clock then
-    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
-  end if;
-  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
-  where s.name = revived.name;
-  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
-  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
+  perform _notify_of_jobs(q.id, can_start => changed.tick_at <= clock) from queue q
+  where q.name = changed.queue and q.current and changed.tick_at < clock + interval '1 minute';
 end
 $$;
 
-comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
+comment on function _notify_of_tick is 'Private: notifies the idle consumers of a schedule''s queue if its new tick is soon.';
 
--- _rollout_period: returns the time for which a replaced list of schedules cannot return.
-create or replace function _rollout_period()
-returns interval
-language sql
-immutable
-return interval '1 hour';
-
-comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
-
--- _schedule_from_json: calls schedule with the arguments in a JSON object.
+-- _release_ticks: makes the ticks due that a schedule has held back for lack of a worker.
 --
--- Locks:  as schedule.
--- Raises: as schedule; JQ005 for a key that is not an argument.
-create or replace function _schedule_from_json(definition jsonb)
-returns boolean
+-- Locks:  the schedule's row, if it changes.
+create or replace function _release_ticks(schedule_name text)
+returns void
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  given record;
-  unknown text;
+  clock constant timestamptz := _now();
+  released schedule;
 begin
-  select * into given
-  from jsonb_to_record(definition) r (
-    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
-    misfire_window interval, overlap text, priority integer, max_attempts integer,
-    visibility_timeout interval, expires_in interval, retry_backoff text,
-    retry_factor double precision, retry_delay interval, retry_max_delay interval,
-    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
-  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
-  if unknown is not null then
-    raise exception 'unknown argument of a schedule'
-      using errcode = 'JQ005',
-        detail = format('key "%s"', left(unknown, 200)),
-        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  -- The error of a due tick stays until that tick fires. Any other is that of _resolve_schedule.
+  update schedule s
+  set due_at = s.tick_at, last_error = case when s.tick_at <= clock then s.last_error end
+  where s.name = schedule_name collate "C" and not s.paused
+    and (s.due_at <> s.tick_at or s.last_error is not null)
+  returning s.* into released;
+  if found then
+    perform _notify_of_tick(released);
   end if;
-  return schedule(
-    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
-    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
-    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
-    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
-    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
 end
 $$;
 
-comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
+comment on function _release_ticks is 'Private: makes the ticks due that a schedule has held back for lack of a worker.';
+
+-- _schedule_state_columns: returns the columns of schedule that are no arguments of the function.
+create or replace function _schedule_state_columns()
+returns text[]
+language sql
+immutable
+return '{times,changed_at,paused,tick_at,due_at,last_run_at,last_job_id,last_skip_at,last_error}'
+  ::text[];
+
+comment on function _schedule_state_columns is 'Private: returns the columns of schedule that are no arguments of the function.';
+
+-- _store_schedule: stores the result of _checked_schedule, and returns whether anything changed.
+--
+-- Locks:  the schedule's row, if it changes; waits for a tick in progress.
+-- Raises: 40001 above READ COMMITTED if the schedule changed after the snapshot.
+-- Notes:  An identical call leaves the row alone, so every deployment can repeat it.
+--         If the timing is unchanged, the next tick is kept, even if overdue. Otherwise it is
+--         resume_at, unless that is null.
+--         The row is updated in place, so that a statement that waits for it finds it afterwards.
+create or replace function _store_schedule(updated schedule, options jsonb, resume_at timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  before schedule;
+begin
+  select * into before from schedule s where s.name = updated.name;
+  -- Only the definitions are compared.
+  select before.changed_at, before.paused, before.tick_at, before.due_at, before.last_run_at,
+    before.last_job_id, before.last_skip_at, before.last_error
+  into updated.changed_at, updated.paused, updated.tick_at, updated.due_at, updated.last_run_at,
+    updated.last_job_id, updated.last_skip_at, updated.last_error;
+  if updated is not distinct from before and options is not distinct from (
+    select o.options from schedule_option o where o.schedule = updated.name)
+    and not _is_paused_by_import(before)
+  then
+    return false;
+  end if;
+
+  loop
+    select * into before from schedule s where s.name = updated.name for update;
+    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
+    updated.last_run_at := before.last_run_at;
+    updated.last_job_id := before.last_job_id;
+    updated.last_skip_at := before.last_skip_at;
+    updated.tick_at := case
+      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
+      when updated.paused
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
+        then before.tick_at
+      else coalesce(resume_at, _tick_after_change(before, updated, clock))
+    end;
+    updated.due_at := updated.tick_at;
+    updated.last_error := null;
+    updated.changed_at := clock;
+    if before.name is null then
+      insert into schedule values (updated.*) on conflict do nothing;
+    else
+      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
+      update schedule s set tick_at = '-infinity' where s.name = updated.name;
+      update schedule s
+      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
+        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
+        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
+      where s.name = updated.name;
+    end if;
+    exit when found;
+  end loop;
+  delete from schedule_option o where o.schedule = updated.name;
+  insert into schedule_option select updated.name, options where options is not null;
+  perform _notify_of_tick(updated);
+  return true;
+end
+$$;
+
+comment on function _store_schedule is 'Private: stores the result of _checked_schedule, and returns whether anything changed.';
 
 -- _tick_after_change: returns the first tick of a schedule whose timing has changed.
 --
@@ -26942,148 +26888,6 @@ return coalesce(headers, '{}') || jsonb_build_object(
   'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
 
 comment on function _tick_headers is 'Private: adds the schedule name and the tick to a job''s headers.';
-
--- declare_schedules: makes the schedules of an application match a list, unless the list is older.
---
--- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
---         order, each after its row of declared_schedule and before that of schedule_owner.
--- Raises: as schedule and _check_schedule_owner; 22023; 25001 above READ COMMITTED.
-create or replace function declare_schedules(
-  application text,
-  schedules jsonb[],
-  queues text[] default null,
-  prune boolean default false,
-  force boolean default false
-)
-returns table (name text, outcome text)
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  -- Unrelated services may use the same default name, and all Django projects do.
-  name_is_shared constant boolean :=
-    starts_with(application collate "C", 'default:') or application = 'django';
-  list schedule_declaration;
-  owner schedule_declaration;
-  clock timestamptz;
-  status record;
-  refused boolean;
-  item record;
-  changed text[] := array[]::text[];
-begin
-  -- Check the list. A default name is stored without its prefix.
-  perform _check_caller('declare_schedules');
-  perform _require_read_committed('declare_schedules');
-  list := _new_declaration(
-    regexp_replace(application collate "C", '^default:', ''), schedules, queues);
-  -- In schedule_owner, null queues identify a named application.
-  owner := list;
-  owner.queues := coalesce(queues, case when name_is_shared then array[]::text[] end);
-
-  -- Decide whether it applies. Code has no version that the database could compare, so lists are
-  -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
-  -- that the rollout has not reached. One that arrives later is a rollback.
-  lock table schedule_declaration in share row exclusive mode;
-  clock := _now();
-  status := _declaration_status(list);
-  refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
-
-  -- Apply the list to each schedule. One without a definition is no longer listed.
-  for item in
-    select * from _declaration_items(list, schedules, name_is_shared) s
-    order by s.name collate "C"
-  loop
-    name := item.name;
-    -- A schedule that only the newer list has stops with its workers, so a rollback needs no force.
-    continue when refused and item.definition is null and prune is not true;
-    -- A schedule that was deleted while dormant returns, and stops again with the old worker.
-    if refused and (item.present or item.declared_digest is not null) then
-      outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
-        then 'unchanged' else 'refused' end;
-    elsif item.definition is not null then
-      if not name_is_shared and force is not true then
-        perform _check_schedule_owner(list, item.definition);
-      end if;
-      outcome := case
-        when not _declare_schedule(owner, item.definition) then 'unchanged'
-        when status.replaced_at is not null then 'reverted'
-        when not item.present then 'created'
-        when item.overwritten then 'overwritten'
-        when status.in_force then 'payload updated'
-        else 'updated' end;
-    elsif prune and not item.awaits_dormancy then
-      continue when not _prune_schedule(name, clock);
-      outcome := 'pruned';
-    else
-      update schedule_owner o set state = 'undeclared'
-      where o.schedule = name collate "C" and o.state = 'declared';
-      outcome := 'undeclared';
-    end if;
-    if outcome not in ('unchanged', 'undeclared') then
-      changed := changed || name;
-    end if;
-    return next;
-  end loop;
-
-  -- Record the list, or its refusal if it would have changed a schedule.
-  if not refused then
-    perform _put_list_in_force(list, changed, status.in_force, name_is_shared, clock);
-    perform _forget_old_declarations(clock);
-  elsif changed <> '{}' then
-    update schedule_declaration d set refused_at = clock
-    where d.application = list.application and d.outline = list.outline
-      and d.replaced_at = status.replaced_at;
-  end if;
-end
-$$;
-
-comment on function declare_schedules is $comment$
-Creates or updates all schedules of an application, and finds those that it no longer lists.
-
-Returns one row per schedule, in name order, with one of these outcomes:
-
-- `created`, `updated`, `unchanged`: The schedule is as declared.
-- `payload updated`: The list differs from the one in force only in payloads or headers.
-- `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
-- `undeclared`: The application declared the schedule earlier but no longer lists it.
-- `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
-  it is paused when it is created again.
-- `refused`: The schedule differs from the list, but another list replaced this one less than an
-  hour ago. The call changes no existing schedule. Without `prune`, it returns only listed ones.
-- `reverted`: A replaced list applies again, after that hour or with `force`.
-
-Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
-can undo a change of only those values. A schedule that `schedule` created or last changed is never
-pruned.
-
-Replaced lists are remembered for 30 days. A named application cannot change a schedule that another
-one declares, unless it is dormant or the other passed `queues`. A worker also calls
-`report_schedules`, so that its schedules stop when they are removed.
-
-Arguments:
-  application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
-    unrelated services may also use. Such a name, or `django`, owns no schedules, so none is
-    `undeclared` or `pruned`.
-  schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
-    must be distinct.
-  queues: The queues of the application, or null. Applications with the same name are distinct if
-    both pass `queues` and have none in common. The array must not be empty.
-  prune: Whether to delete the schedules that are no longer listed. One that workers have reported
-    must also be dormant.
-  force: Whether to apply a list that was replaced less than an hour ago, and to take over the
-    schedules of other applications.
-
-Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
-
-Example:
-  select name, outcome
-  from pgq_sql.declare_schedules(
-    'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
-  -- digest | created
-$comment$;
 
 -- next_runs: previews the run times of a cron expression or interval.
 --
@@ -27165,7 +26969,7 @@ $comment$;
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  The pause survives restarts, later calls of schedule, and pruning (see pruned_pause).
+-- Notes:  The pause survives restarts and later calls of schedule.
 create or replace function pause_schedule(name text)
 returns boolean
 language plpgsql
@@ -27302,14 +27106,8 @@ $comment$;
 
 -- schedule: creates or replaces a named schedule of recurring jobs.
 --
--- Locks:  its row of declared_schedule, if any; the schedule's row, if it changes; waits for a tick
---         in progress.
--- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
---         40001 above READ COMMITTED if the schedule changed after the snapshot.
--- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call
---         leaves the schedule's row alone, so every deployment can repeat it.
---         If the timing is unchanged, the next tick is kept, even if overdue.
---         The row is updated in place, so that a statement that waits for it finds it afterwards.
+-- Locks:  its row of declared_schedule, if any; as _store_schedule and _release_ticks.
+-- Raises: as _checked_schedule and _store_schedule.
 create or replace function schedule(
   name text,
   queue text,
@@ -27342,124 +27140,39 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  target constant queue := _find_queue(queue);
-  clock constant timestamptz := _now();
-  before schedule;
-  updated schedule;
+  given schedule;
+  checked record;
 begin
   perform _check_caller('schedule');
-  perform _check_schedule(name, misfire, misfire_window, overlap);
-  perform _check_times(cron, every, timezone);
-  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter);
-  if options ->> 'retry_for' is not null then
-    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter
-    from _retry_settings(options, coalesce(expires_in, target.expires_in),
-      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    options := options - 'retry_for';
-  end if;
-  perform _check_job(
-    target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
-  perform _check_group(group_key);
-  perform _check_dedup(dedup_key, null, null, null, timed => false);
-  if target.policy <> 'standard' then
-    perform _apply_policy(target, null, null, dedup_key, group_key);
-  end if;
-  perform _apply_job_options(target, options);
-  if jsonb_strip_nulls(options) ?| '{external_id,dedup_aligned,dedup_offset}' then
-    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
-      using errcode = '22023';
-  end if;
-  options := nullif(jsonb_strip_nulls(options), '{}');
+  given.name := name;
+  given.queue := queue;
+  given.cron := cron;
+  given.every := every;
+  given.payload := payload;
+  given.timezone := timezone;
+  given.misfire := misfire;
+  given.misfire_window := misfire_window;
+  given.overlap := overlap;
+  given.priority := priority;
+  given.max_attempts := max_attempts;
+  given.visibility_timeout := visibility_timeout;
+  given.expires_in := expires_in;
+  given.retry_backoff := retry_backoff;
+  given.retry_factor := retry_factor;
+  given.retry_delay := retry_delay;
+  given.retry_max_delay := retry_max_delay;
+  given.retry_jitter := retry_jitter;
+  given.group_key := group_key;
+  given.dedup_key := dedup_key;
+  given.headers := headers;
+  checked := _checked_schedule(given, options);
 
-  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
-  perform _revive_schedule(name);
+  -- Even after an identical call, the schedule no longer depends on workers.
   delete from declared_schedule d where d.schedule = name collate "C";
-
-  select * into before from schedule s where s.name = schedule.name collate "C";
-  if before.every is distinct from _fixed_interval(every) then
-    perform _check_period('every', every);
-  elsif _has_months(every) then
-    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
-    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar', name
-      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  if found then
+    perform _release_ticks(name);
   end if;
-  updated := before;
-  updated.name := name;
-  updated.queue := queue;
-  updated.cron := cron;
-  updated.times := _parse_cron(cron);
-  updated.every := _fixed_interval(every);
-  updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
-  updated.misfire := coalesce(misfire, 'one');
-  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
-  updated.overlap := coalesce(overlap, 'allow');
-  updated.priority := coalesce(priority, 0);
-  updated.max_attempts := max_attempts;
-  updated.visibility_timeout := _fixed_interval(visibility_timeout);
-  updated.expires_in := _fixed_interval(expires_in);
-  updated.retry_backoff := retry_backoff;
-  updated.retry_factor := retry_factor;
-  updated.retry_delay := _fixed_interval(retry_delay);
-  updated.retry_max_delay := _fixed_interval(retry_max_delay);
-  updated.retry_jitter := retry_jitter;
-  updated.group_key := group_key;
-  updated.dedup_key := dedup_key;
-  updated.headers := headers;
-  updated.payload := payload;
-  if updated is not distinct from before and options is not distinct from (
-    select o.options from schedule_option o where o.schedule = updated.name)
-    and not _is_paused_by_import(before)
-  then
-    return false;
-  end if;
-  perform _check_schedule_runs(updated, clock);
-
-  loop
-    select * into before from schedule s where s.name = schedule.name collate "C" for update;
-    delete from pruned_pause p where p.schedule = updated.name;
-    if found and before.name is null then
-      raise warning 'schedule "%" is paused, as it was when it was pruned', name
-        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
-      before.paused := true;
-      before.tick_at := 'infinity';
-    end if;
-    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
-    updated.last_run_at := before.last_run_at;
-    updated.last_job_id := before.last_job_id;
-    updated.last_skip_at := before.last_skip_at;
-    updated.tick_at := case
-      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
-      when updated.paused
-        or (before.cron, before.times, before.every, before.timezone)
-          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
-        then before.tick_at
-      else _tick_after_change(before, updated, clock)
-    end;
-    updated.due_at := updated.tick_at;
-    updated.last_error := null;
-    updated.changed_at := clock;
-    if before.name is null then
-      insert into schedule values (updated.*) on conflict do nothing;
-    else
-      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
-      update schedule s set tick_at = '-infinity' where s.name = updated.name;
-      update schedule s
-      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
-        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
-        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
-      where s.name = updated.name;
-    end if;
-    exit when found;
-  end loop;
-  delete from schedule_option o where o.schedule = updated.name;
-  insert into schedule_option select name, options where options is not null;
-  if updated.tick_at < clock + interval '1 minute' then
-    perform _notify_of_jobs(target.id, can_start => updated.tick_at <= clock);
-  end if;
-  return true;
+  return _store_schedule(checked.given, checked.options, null);
 end
 $$;
 
@@ -27519,7 +27232,7 @@ $comment$;
 
 -- unschedule: deletes a schedule but not its jobs.
 --
--- Locks:  the schedule's row; waits for a tick in progress.
+-- Locks:  as _delete_schedule.
 -- Raises: 22023 for null.
 create or replace function unschedule(name text)
 returns boolean
@@ -27528,29 +27241,18 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  existed boolean;
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
-  delete from declared_schedule d where d.schedule = unschedule.name collate "C";
-  delete from schedule s where s.name = unschedule.name collate "C";
-  existed := found;
-  delete from pruned_pause p where p.schedule = unschedule.name collate "C";
-  if not existed then
-    return false;
-  end if;
-  delete from schedule_option o where o.schedule = unschedule.name collate "C";
-  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
-  return true;
+  return _delete_schedule(name);
 end
 $$;
 
 comment on function unschedule is $comment$
 Deletes a schedule.
 
-Existing jobs are not affected. Returns false if there was no such schedule. It also ends the pause
-of a schedule that `declare_schedules` has pruned.
+Existing jobs are not affected. Returns false if there was no such schedule. A declared schedule
+returns when a worker that declares it starts.
 
 Arguments:
   name: The name of the schedule.
@@ -36616,218 +36318,548 @@ $$;
 
 comment on function _excess_privileges is 'Private: returns the privileges that exceed a role''s capabilities and the read privileges that a DBA may grant.';
 
--- _has_successor: returns whether another release of a schedule's application has removed or
--- replaced the schedule, and serves its queue.
+-- _apply_definition: makes a schedule match a stored definition, and returns whether it changed.
+-- `declared` is its current row of declared_schedule, whose fields are null if it has none.
 --
--- Notes:  That release may lack a queue of the last declarer, which then never has a worker again.
-create or replace function _has_successor(declared declared_schedule, clock timestamptz)
+-- Locks:  the schedule's row, if it changes. The caller has locked that of declared_schedule.
+-- Raises: as _checked_definition.
+create or replace function _apply_definition(declared declared_schedule, chosen schedule_definition)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  checked constant record := _checked_definition(chosen.definition);
+  replaced record;
+  resume_at timestamptz;
+  changed boolean;
+begin
+  -- A definition that returns before any tick has fired resumes where it stopped. Otherwise the
+  -- restart of a single new worker could lose a tick to the times of the older definition.
+  if declared.digest <> chosen.digest then
+    select nullif(s.tick_at, 'infinity') as tick_at,
+      greatest(s.last_run_at, s.last_skip_at) as last_tick_at
+    into replaced
+    from schedule s where s.name = chosen.schedule
+    for update;
+    update schedule_definition f
+    set tick_at = replaced.tick_at, last_tick_at = replaced.last_tick_at
+    where f.schedule = declared.schedule and f.digest = declared.digest;
+    if chosen.last_tick_at is not distinct from replaced.last_tick_at then
+      resume_at := chosen.tick_at;
+    end if;
+  end if;
+  changed := _store_schedule(checked.given, checked.options, resume_at);
+
+  insert into declared_schedule (schedule, changed_at, declared_at, digest)
+  select s.name, s.changed_at, _now(), chosen.digest from schedule s where s.name = chosen.schedule
+  on conflict (schedule) do update
+  set (changed_at, declared_at, digest) =
+    (excluded.changed_at, excluded.declared_at, excluded.digest);
+  return changed;
+end
+$$;
+
+comment on function _apply_definition is 'Private: makes a schedule match a stored definition, and returns whether it changed. `declared` is its current row of declared_schedule, whose fields are null if it has none.';
+
+-- _checked_definition: calls _checked_schedule with the arguments in a JSON object.
+--
+-- Raises: as _checked_schedule; JQ005 for a key that is not an argument.
+create or replace function _checked_definition(
+  definition jsonb,
+  out given schedule,
+  out options jsonb
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  arguments constant jsonb :=
+    to_jsonb(jsonb_populate_record(given, '{}')) - _schedule_state_columns();
+  unknown constant text := (
+    select min(k) from jsonb_object_keys(definition - 'options') k where not arguments ? k);
+  checked record;
+begin
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  end if;
+  given := jsonb_populate_record(given, definition);
+  -- A payload can be JSON's null.
+  given.payload := coalesce(definition -> 'payload', '{}');
+  checked := _checked_schedule(given, coalesce(nullif(definition -> 'options', 'null'), '{}'));
+  given := checked.given;
+  options := checked.options;
+end
+$$;
+
+comment on function _checked_definition is 'Private: calls _checked_schedule with the arguments in a JSON object.';
+
+-- _declare_definition: stores one definition of a list, applies it unless live workers declare
+-- another, and returns the outcome. The application is null if it has no name.
+--
+-- Locks:  the row of declared_schedule; as _apply_definition. The caller has locked the table
+--         schedule_definition.
+-- Raises: as _checked_definition; JQ004 if another named application declares it differently.
+create or replace function _declare_definition(definition jsonb, application text, queues text[])
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  name constant text collate "C" := definition ->> 'name';
+  declared declared_schedule;
+  clock timestamptz;
+  stored schedule_definition;
+  rivals record;
+  outcome text;
+begin
+  -- A name that is too long would not fit into an index.
+  perform _check_schedule(name, null, null, null);
+  perform from declared_schedule d where d.schedule = name for update;
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = name;
+  clock := _now();
+  stored := _store_definition(definition, application, queues, clock);
+
+  -- 1. Find the live workers that have another definition.
+  select count(*) > 0 as exist,
+    bool_or(not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.application <> application) as other_application
+  into rivals
+  from _schedule_declarers(name, clock) w
+  where w.seen <> stored.seen;
+  if rivals.other_application is not null
+    and application is distinct from declared.first_application
+  then
+    raise exception 'schedule "%" belongs to application "%"', name, rivals.other_application
+      using errcode = 'JQ004',
+        detail = 'A live worker of that application declares it differently.',
+        hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
+          'application.';
+  end if;
+
+  -- 2. Reports decide between workers, so a script changes nothing that they declare.
+  if rivals.exist and declared.digest <> stored.digest then
+    perform _checked_definition(definition);
+    return case when rivals.conflict then 'conflict' else 'deferred' end;
+  end if;
+
+  -- 3. Otherwise the definition applies. It counts as a script's until a worker reports it.
+  outcome := case
+    when not exists (select from schedule s where s.name = name) then 'created'
+    when declared.schedule is null then 'overwritten'
+    when declared.dormant_since is null and not _is_same_service(
+      application, queues, declared.application, _queues_of_service(declared)) then 'taken over'
+    else 'updated' end;
+  if not _apply_definition(declared, stored) then
+    outcome := 'unchanged';
+  end if;
+  declared.schedule := name;
+  perform _set_declarer(declared, null,
+    case when declared.digest = stored.digest then declared.queues end, application);
+  return case when rivals.conflict then 'conflict' else outcome end;
+end
+$$;
+
+comment on function _declare_definition is 'Private: stores one definition of a list, applies it unless live workers declare another, and returns the outcome. The application is null if it has no name.';
+
+-- _is_same_service: returns whether two declarers of a schedule belong to one service. Their names
+-- decide if both have one, and otherwise whether they share a queue. Null queues are unknown.
+create or replace function _is_same_service(
+  application text,
+  queues text[],
+  other_application text,
+  other_queues text[]
+)
+returns boolean
+language sql
+immutable
+return coalesce(
+  application collate "C" = other_application, queues collate "C" && other_queues, true);
+
+comment on function _is_same_service is 'Private: returns whether two declarers of a schedule belong to one service. Their names decide if both have one, and otherwise whether they share a queue. Null queues are unknown.';
+
+-- _json_digest: returns a hash of a JSON value.
+create or replace function _json_digest(value jsonb)
+returns bytea
+language sql
+stable
+return sha256(convert_to(value::text, getdatabaseencoding()));
+
+comment on function _json_digest is 'Private: returns a hash of a JSON value.';
+
+-- _prune_unlisted: deletes a schedule that its application no longer lists, unless it is paused or
+-- workers may need it. Returns whether it did.
+--
+-- Locks:  its row of declared_schedule, then that of schedule.
+create or replace function _prune_unlisted(schedule_name text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = schedule_name collate "C" and not s.paused
+    and (d.instance is null or d.dormant_since is not null)
+    and not exists (select from _schedule_declarers(schedule_name, clock))
+  for update of d, s;
+  if not found then
+    return false;
+  end if;
+  return _delete_schedule(schedule_name);
+end
+$$;
+
+comment on function _prune_unlisted is 'Private: deletes a schedule that its application no longer lists, unless it is paused or workers may need it. Returns whether it did.';
+
+-- _queues_of_service: returns the queues of the last declarer of a schedule and of its code, or
+-- null if they are unknown.
+create or replace function _queues_of_service(declared declared_schedule)
+returns text[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return declared.queues || (
+    select f.queues from schedule_definition f
+    where f.schedule = declared.schedule and f.digest = declared.digest);
+end
+$$;
+
+comment on function _queues_of_service is 'Private: returns the queues of the last declarer of a schedule and of its code, or null if they are unknown.';
+
+-- _resolve_schedule: gives a declared schedule the definition of its live workers. Without any, it
+-- makes the schedule dormant if its service runs.
+--
+-- Locks:  its rows of declared_schedule and schedule (SKIP LOCKED). The next report handles a
+--         skipped one.
+-- Raises: nothing, because a report must succeed. An error is stored in the schedule's row.
+create or replace function _resolve_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declared declared_schedule;
+  clock timestamptz;
+  chosen record;
+  detail text;
+begin
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = schedule_name collate "C"
+  for update skip locked;
+  if not found then
+    return;
+  end if;
+  clock := _now();
+
+  -- 1. The schedule stays with its service while that has a live worker, but the application that
+  -- had it first takes it back. Within a service, the definition that was first seen last applies.
+  with declarer as (
+    select * from _schedule_declarers(schedule_name, clock)
+  ), service as (
+    select w.application, w.queues from declarer w where w.application = declared.first_application
+    union all
+    select declared.application, _queues_of_service(declared)
+    limit 1
+  )
+  select w.* into chosen
+  from declarer w, service v
+  order by _is_same_service(w.application, w.queues, v.application, v.queues) desc,
+    w.seen desc nulls last, w.first_seen_at desc, w.instance
+  limit 1;
+
+  -- 2. Without a live declarer, it fires until its service runs. That of a script always fires.
+  if not found then
+    update declared_schedule d set dormant_since = clock
+    where d.schedule = declared.schedule and d.instance is not null and d.dormant_since is null
+      and _service_runs(declared, clock);
+    return;
+  end if;
+
+  -- 3. Apply the definition. One that is not stored keeps the schedule as it is.
+  if chosen.seen is null then
+    chosen.application := declared.application;
+  elsif chosen.digest is distinct from declared.digest then
+    begin
+      perform _apply_definition(declared, f)
+      from schedule_definition f where f.schedule = declared.schedule and f.digest = chosen.digest;
+    exception when others then
+      get stacked diagnostics detail = pg_exception_detail;
+      -- The withdrawn definition must not fire in the meantime. Each report tries again.
+      update schedule s
+      set due_at = greatest(s.due_at, chosen.silent_at),
+        last_error = left(concat_ws(': ',
+          'cannot apply the declared definition', sqlerrm, nullif(detail, '')), 8192)
+      where s.name = declared.schedule and not s.paused;
+      return;
+    end;
+  end if;
+  perform _set_declarer(declared, chosen.instance, chosen.served, chosen.application);
+end
+$$;
+
+comment on function _resolve_schedule is 'Private: gives a declared schedule the definition of its live workers. Without any, it makes the schedule dormant if its service runs.';
+
+-- _schedule_declarers: returns the live workers that declare a schedule.
+--
+-- Notes:  `seen` is null if the worker's definition is not stored. `application` is null if the
+--         definition was declared without that name. `served` has the queues that the worker
+--         serves, and `queues` also those of its code.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _schedule_declarers(name text, clock timestamptz)
+returns table (
+  instance text, digest bytea, seen bigint, application text, served text[], queues text[],
+  first_seen_at timestamptz, silent_at timestamptz
+)
+language sql
+stable
+as $$
+  select r.instance, decode(r.schedules ->> name, 'base64'), f.seen,
+    case when r.application = any (f.applications) then r.application end,
+    r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
+  from schedule_report r
+  left join schedule_definition f
+    on f.schedule = name collate "C" and f.digest = decode(r.schedules ->> name, 'base64')
+  where r.silent_at > clock and r.schedules ? name
+$$;
+
+comment on function _schedule_declarers is 'Private: returns the live workers that declare a schedule.';
+
+-- _service_runs: returns whether the service that last declared a schedule has a live worker.
+--
+-- Notes:  Without a name, that is any worker of the schedule's queue. If the last declarer did not
+--         serve that queue, it belongs to another service, so the declarer's own queues count.
+create or replace function _service_runs(declared declared_schedule, clock timestamptz)
 returns boolean
 language plpgsql
 stable
 set search_path from current
 as $$
+declare
+  target constant text := (select s.queue from schedule s where s.name = declared.schedule);
+  own_queues constant text[] :=
+    case when _serves_queue(declared.queues, target) then array[target] else declared.queues end;
 begin
   return exists (
-    select from schedule s
-    join schedule_owner o on o.schedule = s.name
-    join schedule_report successor on successor.application = o.application
-    where s.name = declared.schedule and _serves_queue(successor.queues, s.queue)
-      and successor.silent_at > clock and isfinite(successor.silent_at)
-      -- Unrelated services may have one default name. Its later worker must therefore have taken
-      -- over the queue, and declare a schedule for it that the last declarer lacked.
-      and (o.state = 'undeclared' or exists (
-        select from schedule_report declarer
-        join schedule other on successor.schedules ? other.name and other.queue = s.queue
-        where declarer.instance = declared.instance and _serves_queue(declarer.queues, s.queue)
-          and declarer.first_seen_at < successor.first_seen_at
-          and not declarer.schedules ? other.name)));
-end
-$$;
-
-comment on function _has_successor is 'Private: returns whether another release of a schedule''s application has removed or replaced the schedule, and serves its queue.';
-
--- _record_declarer: makes a worker the last declarer of the schedules that have no live one.
---
--- Locks:  the rows of declared_schedule and schedule that change (SKIP LOCKED). The worker's next
---         report handles the skipped ones.
-create or replace function _record_declarer(report schedule_report, clock timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- A worker sends its first report within this time after its declaration.
-  report_delay constant interval := interval '10 seconds';
-  taken text;
-begin
-  for taken in
-    select d.schedule
-    from declared_schedule d
-    join schedule s on s.name = d.schedule
-    where report.schedules ? d.schedule
-      and (d.dormant_since is not null or not exists (
-        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
-    for update skip locked
-  loop
-    perform _revive_schedule(taken);
-    update declared_schedule d set instance = report.instance, queues = report.queues
-    where d.schedule = taken collate "C";
-  end loop;
-
-  -- Workers of earlier releases did not report their schedules. A worker of the same application
-  -- supplies the queues, unless they were stored. A default name must also match by its queue.
-  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
-  from schedule_owner o
-  where o.schedule = d.schedule and d.schedule = any (array(
-    select u.schedule
-    from declared_schedule u
-    join schedule_owner w on w.schedule = u.schedule
-    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
-    where u.queues is null and u.declared_at < clock - report_delay
-      and w.application = report.application
-      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
-    for update of u skip locked));
-end
-$$;
-
-comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
-
--- _restart_period: returns how long a schedule that becomes dormant keeps its ticks, in case its
--- workers are only restarting.
-create or replace function _restart_period(
-  declared declared_schedule,
-  declarer_is_silent boolean,
-  clock timestamptz
-)
-returns interval
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  -- A named application has declared a list without it, so this is no restart.
-  if exists (
-    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
-  then
-    return interval '0';
-  end if;
-
-  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
-  -- not repeat its ticks. The period is not zero, because two services may have one default name.
-  if exists (
     select from schedule_report r
-    join schedule_owner o on o.application = r.application and not r.schedules ? o.schedule
-    join schedule added on added.name = o.schedule
-    join schedule s on s.name = declared.schedule and s.queue = added.queue
-    where r.instance = declared.instance
-      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
-  then
-    return interval '10 seconds';
-  end if;
-
-  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
+    where r.silent_at > clock
+      and case when declared.application is not null then r.application = declared.application
+        else exists (select from unnest(own_queues) q where _serves_queue(r.queues, q)) end);
 end
 $$;
 
-comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
+comment on function _service_runs is 'Private: returns whether the service that last declared a schedule has a live worker.';
 
--- _review_schedule: decides whether a schedule is dormant, after its last declarer has stopped or
--- become silent. With prune, it deletes a dormant schedule.
+-- _set_declarer: records who declares a schedule, and lets it fire. A script has no instance.
 --
--- Locks:  the row of declared_schedule, if it changes (SKIP LOCKED); as _revive_schedule and
---         _delete_dormant_schedules.
--- Notes:  A restart looks like a removal if another service serves the same queues. The schedule
---         therefore stops at once, but keeps its ticks until restart_until.
-create or replace function _review_schedule(
+-- Locks:  as _release_ticks. The caller has locked the row of declared_schedule.
+create or replace function _set_declarer(
   declared declared_schedule,
-  prune boolean,
-  clock timestamptz
+  instance text,
+  served text[],
+  application text
 )
 returns void
 language plpgsql
 volatile
 set search_path from current
 as $$
+#variable_conflict use_variable
 declare
-  declarers record;
+  -- Any service may take the name of a dormant schedule.
+  first_application constant text := coalesce(
+    case when declared.dormant_since is null then declared.first_application end, application);
 begin
-  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
-  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
-  into declarers
-  from (
-    select r.silent_at from schedule_report r
-    where not r.stopped and r.schedules ? declared.schedule
-    union all
-    -- A worker that started later would have revived the schedule by declaring it.
-    select u.silent_at from _unreported_declarers(declared) u
-    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
-  ) w;
-
-  if declarers.any_live then
-    perform
-    from declared_schedule d
-    join schedule s on s.name = d.schedule
-    where d.schedule = declared.schedule and d.dormant_since is not null
-    for update skip locked;
-    -- In the select list above, the call would precede the locks, and could wait for them.
-    if found then
-      perform _revive_schedule(declared.schedule);
-    end if;
-    return;
-  end if;
-
-  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
-    select from unnest(declared.queues) q
-    where not exists (
-      -- A worker without regular reports may have crashed long ago.
-      select from schedule_report r
-      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
-  then
-    update declared_schedule d
-    set dormant_since = clock,
-      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
-    where d.schedule = (
-      -- A worker may have declared the schedule since the caller read the row.
-      select u.schedule from declared_schedule u
-      where u.schedule = declared.schedule and u is not distinct from declared
-      for update skip locked);
-  end if;
-
-  if prune and (not declarers.any_left or declared.restart_until <= clock) then
-    perform _delete_dormant_schedules(array[declared.schedule]);
-  end if;
+  update declared_schedule d
+  set (instance, queues, application, first_application, dormant_since) =
+    (instance, served, application, first_application, null)
+  where d.schedule = declared.schedule
+    and (d.instance, d.queues, d.application, d.first_application, d.dormant_since)
+      is distinct from (instance, served, application, first_application, null);
+  perform _release_ticks(declared.schedule);
 end
 $$;
 
-comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
+comment on function _set_declarer is 'Private: records who declares a schedule, and lets it fire. A script has no instance.';
 
--- _unreported_declarers: returns the workers that may declare a schedule without reporting it, and
--- have not stopped.
-create or replace function _unreported_declarers(declared declared_schedule)
-returns setof worker_report
+-- _store_definition: stores a definition of a schedule, and forgets the oldest unused ones.
+--
+-- Locks:  those rows. The caller has locked the table, and the row of declared_schedule.
+create or replace function _store_definition(
+  definition jsonb,
+  application text,
+  queues text[],
+  clock timestamptz
+)
+returns schedule_definition
 language plpgsql
-stable
+volatile
 set search_path from current
 as $$
+#variable_conflict use_variable
+declare
+  max_unused constant integer := 10;
+  name constant text collate "C" := definition ->> 'name';
+  stored schedule_definition;
 begin
-  return query
-  select w.*
-  from worker_report w
-  where not w.stopped
-    and not exists (select from schedule_report r where r.instance = w.instance)
-    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
-    and (declared.instance is null
-      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
+  insert into schedule_definition as f (schedule, digest, definition, seen, applications, queues)
+  select name, _json_digest(definition), definition, coalesce(max(o.seen), 0) + 1,
+    array_remove(array[application], null), queues
+  from schedule_definition o where o.schedule = name
+  on conflict on constraint schedule_definition_pkey do update
+  -- The upgrade to 0014 has copied the definition from the schedule, which may have been edited.
+  set definition = excluded.definition,
+    applications = array_remove(f.applications, application) || excluded.applications,
+    queues = coalesce(excluded.queues, f.queues)
+  returning f.* into stored;
+
+  delete from schedule_definition f
+  where f.schedule = name and f.digest = any (array(
+    select o.digest
+    from schedule_definition o
+    where o.schedule = name and o.digest <> stored.digest
+      and not exists (
+        select from declared_schedule d where d.schedule = name and d.digest = o.digest)
+      and o.digest not in (select w.digest from _schedule_declarers(name, clock) w)
+    order by o.seen desc
+    offset max_unused));
+  return stored;
 end
 $$;
 
-comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
+comment on function _store_definition is 'Private: stores a definition of a schedule, and forgets the oldest unused ones.';
 
--- report_schedules: records the schedules that a worker declares, and updates their dormancy.
+-- declare_schedules: stores the schedules of an application, and finds those that it has removed.
 --
--- Locks:  the instance's row of schedule_report; old rows (SKIP LOCKED); as _record_declarer and
---         _review_schedule.
+-- Locks:  schedule_definition against other calls; then, in name order, as _declare_definition and
+--         _delete_schedule.
+-- Raises: as _declare_definition; 22023; 25001 above READ COMMITTED.
+create or replace function declare_schedules(
+  application text,
+  schedules jsonb[],
+  queues text[] default null,
+  prune boolean default false,
+  force boolean default false
+)
+returns table (name text, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  -- The Django workers of package 0.13 all pass `django`.
+  named_application constant text collate "C" := case
+    when not starts_with(application collate "C", 'default:') then nullif(application, 'django')
+  end;
+  definition jsonb;
+begin
+  perform _check_caller('declare_schedules');
+  perform _require_read_committed('declare_schedules');
+  if not coalesce(
+    octet_length(regexp_replace(application collate "C", '^default:', '')) between 1 and 200, false)
+  then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  elsif schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  elsif cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+
+  -- A new name has no row to lock. This mode does not block the writes of reports.
+  lock table schedule_definition in share update exclusive mode;
+  for name, definition in
+    select (d ->> 'name') collate "C", d from unnest(schedules) d
+    union all
+    select d.schedule, null
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.application = named_application and d.schedule <> all (names)
+      and coalesce(_queues_of_service(d) collate "C" && queues, true)
+    order by 1
+  loop
+    if definition is not null then
+      outcome := _declare_definition(definition, named_application, queues);
+    elsif prune then
+      outcome := case when _prune_unlisted(name) then 'pruned' else 'undeclared' end;
+    else
+      outcome := 'undeclared';
+    end if;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function declare_schedules is $comment$
+Creates or updates all schedules of an application, and finds those that it no longer lists.
+
+A worker calls `report_schedules` in the same transaction, and that function has the rules for its
+schedules. Those of a script always fire, until a worker declares them.
+
+Returns one row per schedule, in name order, with one of these outcomes:
+
+- `created`, `updated`, `unchanged`: The schedule is as declared.
+- `overwritten`: The schedule came from `schedule` or an import, and is now as declared.
+- `taken over`: The schedule is as declared. It belonged to another service, which has no live
+  worker that declares it.
+- `deferred`: Live workers declare another definition. This one is stored, and the schedule does not
+  change before a worker reports it.
+- `conflict`: A live worker of another service declares another definition. The schedule stays with
+  the service that had it first.
+- `undeclared`: The application declared the schedule last, but no longer lists it.
+- `pruned`: Such a schedule was deleted because of `prune`.
+
+The call raises JQ004 if a live worker of another named application declares a schedule differently,
+unless the caller's application had it first. That order starts anew when the schedule is dormant or
+deleted.
+
+Arguments:
+  application: The name of the application, 1 to 200 bytes. One that starts with `default:`, or is
+    `django`, counts as no name. No schedule is then `undeclared` or `pruned`.
+  schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
+    must be distinct.
+  queues: All queues of the application, or null. The array must not be empty. Without two names,
+    declarers belong to one service if they share a queue. A schedule of the same application is not
+    `undeclared` if it was declared with entirely different queues.
+  prune: Whether to delete the schedules that are no longer listed. A paused one stays, and one that
+    workers have reported must be dormant.
+  force: Ignored.
+
+Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select name, outcome
+  from pgq_sql.declare_schedules(
+    'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- digest | created
+$comment$;
+
+-- report_schedules: records the schedules that a worker declares, and applies the consequences.
+--
+-- Locks:  the instance's row of schedule_report; old rows (SKIP LOCKED); as _resolve_schedule.
 -- Raises: 22023; 25001 above READ COMMITTED.
 create or replace function report_schedules(
   instance text,
@@ -36856,8 +36888,8 @@ begin
   end if;
   if not coalesce(length(instance) <= 200, false) then
     raise exception 'instance must have at most 200 characters' using errcode = '22023';
-  elsif num_nulls(prune, stopped) > 0 then
-    raise exception 'prune and stopped must not be null' using errcode = '22023';
+  elsif stopped is null then
+    raise exception 'stopped must not be null' using errcode = '22023';
   elsif date_part('epoch', every) not between 1 and 3600 then
     raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
   elsif exists (select from unnest(schedules) s where s ->> 'name' is null) then
@@ -36865,8 +36897,8 @@ begin
   end if;
   perform _check_queue_list(queues);
   perform _require_read_committed('report_schedules');
-  silent_at := case
-    when stopped then clock else coalesce(clock + 3.5 * _fixed_interval(every), 'infinity') end;
+  silent_at := case when stopped then clock
+    else clock + coalesce(3.5 * _fixed_interval(every), interval '24 hours') end;
 
   if schedules is null then
     update schedule_report r set stopped = stopped, silent_at = silent_at
@@ -36879,11 +36911,11 @@ begin
     delete from schedule_report r
     where r.instance = any (array(
       select o.instance from schedule_report o
-      where o.silent_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+      where o.silent_at < clock - interval '1 hour'
       limit 1000
       for update skip locked));
     insert into schedule_report as r
-    select instance, regexp_replace(application collate "C", '^default:', ''), queues,
+    select instance, application, queues,
       coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
       stopped, clock, silent_at
     from unnest(schedules) s
@@ -36893,50 +36925,53 @@ begin
     returning r.* into report;
   end if;
 
-  perform _record_declarer(report, clock);
-  perform _review_schedule(d, prune, clock)
+  -- While the last declarer is live and has this worker's definition, there is nothing to decide.
+  perform _resolve_schedule(d.schedule)
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-  where not exists (
-      select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
-    -- A review reads all reports, so each worker does those of its own queues.
-    and d.queues is not null
-    and exists (select from unnest(d.queues || s.queue) q where _serves_queue(report.queues, q));
+  left join schedule_report last on last.instance = d.instance and last.silent_at > clock
+  where case when report.schedules ? d.schedule
+    then last.instance is null or schedules is not null or d.dormant_since is not null
+      or decode(report.schedules ->> d.schedule, 'base64') is distinct from d.digest
+      or s.due_at > s.tick_at and s.last_error is null
+    -- The test of the service spares the lock on the schedules of services without workers.
+    when last.instance is null and d.instance is not null and d.dormant_since is null
+    then _service_runs(d, clock) end;
   return true;
 end
 $$;
 
 comment on function report_schedules is $comment$
-Records which schedules a worker declares, so that the removed ones become dormant.
+Records which schedules a worker declares. They fire while it is live.
 
 Call it after `declare_schedules`, then at the interval `every`, and with `stopped => true` at exit.
-Returns false if `schedules` is null and the instance is unknown; call it again with the list.
+Returns false if `schedules` is null and the instance is unknown; call it again with the list. A
+worker is live until it stops or has missed three reports.
 
-A declared schedule becomes dormant when no live worker declares it, although each queue of its last
-declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
-declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+Among the live workers of a service, the definition that `declare_schedules` first saw last applies.
+One that returns before any tick has fired resumes where it stopped. If it cannot be applied, the
+schedule does not fire, and its `last_error` has the reason. A definition that was never declared
+changes nothing. Ten unused definitions are remembered for each schedule.
 
-A release may also remove a queue. A live worker of the same application on the schedule's own queue
-therefore suffices in two cases: a named application has removed the schedule, or that worker
-started later, shares the queue with the last declarer, and declares another schedule for it.
+Two workers belong to one service if they have the same `application`. If either has none, they must
+share a queue. Another service's definition waits while the schedule's service has a live worker
+that declares it. The named application that had the schedule first takes it back.
 
-A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
-So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within
-an hour if a worker that declares it was silent. That period is 10 seconds if its application has
-just added another schedule to the queue, and zero if a named application has removed it.
+If no live worker declares the schedule, it has at most one job that has not started. It becomes
+dormant when its service has a live worker. Without a name, that is any worker of the schedule's
+queue, or of the last declarer's queues if that did not serve it. A dormant schedule enqueues no
+jobs until it is declared again. In both cases, `misfire` applies to the ticks that were held back.
 
 Arguments:
   instance: Identifies one run of the worker, as in `report_worker`.
   queues: The queue names and patterns that the worker serves.
-  schedules: The worker's schedules, as in `declare_schedules`, even if they were refused. Null
-    keeps the list, the queues and the application of the previous call.
-  application: The name that the worker passes to `declare_schedules`, or null. The schedules of
-    that application which no worker has reported can then become dormant too.
-  prune: Whether to delete the dormant schedules whose last declarer served one of the queues. A
-    silent worker delays that by an hour.
+  schedules: The worker's schedules, exactly as in `declare_schedules`. Null keeps the list, the
+    queues and the application of the previous call.
+  application: The name that the worker passes to `declare_schedules`, or null.
+  prune: Ignored.
   stopped: True in the worker's last call.
-  every: The interval between calls, from 1 second to 1 hour. With null, the worker's schedules stay
-    declared until it reports its stop, and it makes no other schedule dormant.
+  every: The interval between calls, from 1 second to 1 hour. With null, the worker counts as live
+    for a day, or until it reports its stop.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -40144,7 +40179,7 @@ as $$
         'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
         'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
         'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
-        'operator_action', 'limit_pause']),
+        'operator_action', 'limit_pause', 'schedule_definition']),
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
@@ -41161,8 +41196,7 @@ comment on function _delete_moved_queues is 'Private: drops one of the two copie
 
 -- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
 --
--- Locks:  as unschedule; the rows of schedule_declaration.
--- Notes:  A declaration stays if it also names a queue or a schedule that remains here.
+-- Locks:  as unschedule.
 create or replace function _delete_moved_schedules(queues text[])
 returns void
 language plpgsql
@@ -41175,12 +41209,6 @@ declare
     select s.name from schedule s where s.queue = any (queues) order by s.name);
 begin
   perform unschedule(n) from unnest(names) n;
-  delete from pruned_pause p where p.queue = any (queues);
-  delete from schedule_declaration d
-  where (d.schedules && names or d.queues && queues)
-    and not exists (select from schedule s where s.name = any (d.schedules))
-    and not exists (
-      select from queue q where q.current and q.name = any (d.queues) and q.name <> all (queues));
 end
 $$;
 
@@ -41473,7 +41501,7 @@ $$;
 
 comment on function _export_records is 'Private: returns the records of the given queues, without the header and the end record.';
 
--- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
+-- _export_schedules: returns the schedules of queues, with their options and definitions.
 --
 -- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
 --         next tick.
@@ -41490,20 +41518,14 @@ begin
   return jsonb_build_object(
     'schedule', array(select s::text from schedule s where s.name = any (names)),
     'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
-    'schedule_owner', array(
-      select o::text from schedule_owner o
-      where o.schedule = any (names)
-        or o.state = 'pruned' and o.queues && queues
-          and not exists (select from schedule s where s.name = o.schedule)),
     'declared_schedule', array(
       select d::text from declared_schedule d where d.schedule = any (names)),
-    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
-    'schedule_declaration', array(
-      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+    'schedule_definition', array(
+      select f::text from schedule_definition f where f.schedule = any (names)));
 end
 $$;
 
-comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
+comment on function _export_schedules is 'Private: returns the schedules of queues, with their options and definitions.';
 
 -- _exported_jobs: returns the live, dead and unexpired done jobs of the given queues.
 --
@@ -42079,27 +42101,10 @@ begin
   delete from schedule_option o where o.schedule = any (names);
   insert into schedule_option
   select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
-  -- This shard may remember a pruned schedule of the same name.
-  delete from schedule_owner o where o.schedule = any (names);
-  insert into schedule_owner
-  select o.*
-  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
-    unnest(array[r::schedule_owner]) o
-  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
-  on conflict do nothing;
-  delete from pruned_pause p where p.schedule = any (names);
-  insert into pruned_pause
-  select p.*
-  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
-  where not exists (select from schedule s where s.name = p.schedule)
-  on conflict do nothing;
-  -- A list that either shard has seen replaced must remain an older list.
-  insert into schedule_declaration as d
-  select (r::schedule_declaration).*
-  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
-  on conflict (application, digest) do update
-  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
-  where d.replaced_at is null;
+  delete from schedule_definition f where f.schedule = any (names);
+  insert into schedule_definition
+  select (r::schedule_definition).*
+  from jsonb_array_elements_text(exported -> 'schedule_definition') r;
   -- A schedule that skips overlapping ticks needs the new id of its last job.
   update schedule s
   set last_job_id = (
@@ -44857,13 +44862,7 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
-  -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
-  perform _delete_dormant_schedules(array(
-    select s.name
-    from declared_schedule d
-    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-    where d.dormant_since < _now() - interval '30 days'
-    limit n));
+  perform _expire_dormant_schedules(n);
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
@@ -46225,6 +46224,55 @@ $$;
 
 comment on function _retry_findings is 'Private: returns doctor''s findings about queues whose jobs keep failing.';
 
+-- _schedule_conflicts: returns the schedules for which a declared definition does not apply, except
+-- during a rollout.
+create or replace function _schedule_conflicts(clock timestamptz)
+returns table (name text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  longest_rollout constant interval := interval '1 hour';
+  rename constant text := 'Only one definition applies. Give each service''s schedule its own name';
+begin
+  return query
+  select d.schedule,
+    case when rival.is_other_service
+      then 'live workers of different services declare it differently'
+      when taken.is_taken then format('application "%s" had it first, and another has changed it',
+        d.first_application)
+      else 'live workers have declared it differently for an hour' end,
+    case when rival.is_other_service then rename || '.'
+      when taken.is_taken then format('%s. If the schedule has moved or the application was '
+        'renamed, run this, and then restart a worker: select %I.unschedule(%L);',
+        rename, current_schema(), d.schedule)
+      else rename || ', or finish the rollout. Keep the payload constant.' end
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  join schedule_definition f on f.schedule = d.schedule and f.digest = d.digest
+  cross join lateral (
+    select bool_or(
+        not _is_same_service(w.application, w.queues, d.application, d.queues || f.queues)
+      ) filter (where w.seen <> f.seen) as is_other_service,
+      count(distinct w.seen) filter (where w.first_seen_at <= clock - longest_rollout) > 1
+        as has_lasted
+    from _schedule_declarers(d.schedule, clock) w
+  ) rival
+  cross join lateral (
+    select d.dormant_since is null and d.first_application <> all (f.applications)
+      and not _is_same_service(d.application, d.queues || f.queues, d.first_application, (
+        select o.queues from schedule_definition o
+        where o.schedule = d.schedule and d.first_application = any (o.applications)
+        order by o.seen desc
+        limit 1))
+  ) taken (is_taken)
+  where rival.is_other_service or rival.has_lasted or taken.is_taken;
+end
+$$;
+
+comment on function _schedule_conflicts is 'Private: returns the schedules for which a declared definition does not apply, except during a rollout.';
+
 -- _schedule_findings: returns the findings of doctor about schedules.
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -46261,78 +46309,26 @@ begin
   group by s.queue;
 
   return query
-  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
-    format('application "%s" no longer declares it, but it still exists', o.application),
-    format('This is expected while workers of the earlier release run. If it remains and was '
-      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
-  from schedule s
-  -- Equal times mean that no direct call of schedule has changed it since its declaration.
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared'
-    and not exists (select from dormant_schedules d where d.name = s.name);
-
-  return query
   select 'info', 'dormant schedule', format('schedule "%s"', d.name),
-    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('its service has run without declaring it since %s, so it enqueues no jobs',
+      d.dormant_since),
     format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
-      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+      '30 days, unless it is paused. To delete it now, run: select %I.unschedule(%L);',
+      current_schema(), d.name)
   from dormant_schedules d;
 
   return query
-  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
-    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
-    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
-      'rollout. Keep the payload constant.'
-  from schedule_report r
-  cross join lateral jsonb_each_text(r.schedules) e
-  where r.silent_at > clock and isfinite(r.silent_at)
-    and r.first_seen_at <= clock - _rollout_period()
-  group by e.key
-  having count(distinct e.value) > 1;
-
-  -- Only a starting worker declares, so a definition outlasts the last worker that has it.
-  return query
-  select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
-    'the live workers that declare it have another definition than the one in force',
-    'Start one of them with --force-schedules, or call declare_schedules with force => true. '
-      'Keep the payload constant.'
-  from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  join declared_schedule d on d.schedule = s.name
-  join schedule_report r on r.schedules ? s.name
-  where r.silent_at > clock and isfinite(r.silent_at)
-  group by s.name, o.digest, d
-  -- The previous query reports workers that differ from each other.
-  having count(distinct r.schedules ->> s.name) = 1
-    and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
-    and min(r.first_seen_at) <= clock - _rollout_period()
-    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock);
+  select 'warning', 'conflicting schedule', format('schedule "%s"', c.name), c.detail, c.hint
+  from _schedule_conflicts(clock) c;
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
-    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
-      case o.state when 'pruned' then 'pruned' else 'declared' end,
-      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    case o.state
-      -- Deleting a declared schedule would stop its ticks until the next declaration.
-      when 'declared' then 'To restore the declared schedule, restart a worker or call '
-        'declare_schedules.'
-      else format('The application no longer declares the schedule. Unless someone else needs it, '
-        'run: select %I.unschedule(%L);', current_schema(), s.name) end
+    format('live workers declare it, and a direct call of schedule changed it at %s', s.changed_at),
+    'To restore the declared schedule, restart a worker.'
   from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
-  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
-  -- created later is not reported.
-  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
-
-  return query
-  select 'warning', 'refused schedules', format('application "%s"', d.application),
-    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
-      'or call declare_schedules with force.'
-  from schedule_declaration d
-  where d.refused_at > clock - interval '1 day'
-  group by d.application;
+  where case when not exists (
+      select from declared_schedule d where d.schedule = s.name and d.changed_at = s.changed_at)
+    then s.changed_at > (select max(w.first_seen_at) from _schedule_declarers(s.name, clock) w) end;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
@@ -51882,6 +51878,45 @@ begin
 end
 $$;
 
+create or replace function _rollout_period()
+returns interval
+language sql
+immutable
+return interval '1 hour';
+
+create or replace function _schedule_from_json(definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  given record;
+  unknown text;
+begin
+  select * into given
+  from jsonb_to_record(definition) r (
+    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
+    misfire_window interval, overlap text, priority integer, max_attempts integer,
+    visibility_timeout interval, expires_in interval, retry_backoff text,
+    retry_factor double precision, retry_delay interval, retry_max_delay interval,
+    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
+  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  end if;
+  return schedule(
+    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
+    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
+    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
+end
+$$;
+
 create or replace function _spread_clock(clock timestamptz, n integer)
 returns timestamptz[]
 language sql
@@ -52055,6 +52090,66 @@ language sql
 volatile
 return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
 
+create or replace function _declaration_status(
+  list schedule_declaration,
+  out in_force boolean,
+  out replaced_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  in_force := exists (
+    select from schedule_declaration d
+    where d.application = list.application and d.outline = list.outline and d.replaced_at is null);
+  select max(d.replaced_at) into replaced_at
+  from schedule_declaration d
+  where d.application = list.application and d.outline = list.outline
+    -- Payloads and headers may differ at each start of the same code, so they only distinguish
+    -- lists whose outline is in force.
+    and (d.digest = list.digest or not in_force);
+end
+$$;
+
+create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed constant boolean := _schedule_from_json(definition);
+begin
+  insert into schedule_owner
+  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
+  from schedule s where s.name = definition ->> 'name'
+  on conflict (schedule) do update
+  set (application, queues, digest, state, changed_at) = (
+    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+  where schedule_owner is distinct from excluded;
+  -- schedule has deleted the previous row.
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
+  return changed;
+end
+$$;
+
+create or replace function _forget_old_declarations(clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  cutoff constant timestamptz := clock - interval '30 days';
+begin
+  delete from schedule_declaration d where d.replaced_at < cutoff;
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < cutoff;
+end
+$$;
+
 create or replace function _group_limits_swept_until()
 returns timestamptz
 language sql
@@ -52072,6 +52167,17 @@ returns bigint
 language sql
 stable
 return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
+
+create or replace function _is_same_application(
+  list schedule_declaration,
+  application text,
+  queues text[]
+)
+returns boolean
+language sql
+immutable
+return application = (list).application collate "C"
+  and coalesce(queues && (list).queues collate "C", true);
 
 create or replace function _longest_retry_delay(seconds double precision)
 returns double precision
@@ -52092,6 +52198,68 @@ language sql
 stable
 return width_bucket(
   _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
+
+create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
+returns schedule_declaration
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  sorted_queues constant text[] := array(select q from unnest(queues) q order by q collate "C");
+  list schedule_declaration;
+begin
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  end if;
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+
+  list.application := application;
+  list.queues := queues;
+  list.schedules := names;
+  list.digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d), sorted_queues));
+  list.outline := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
+    sorted_queues));
+  return list;
+end
+$$;
+
+create or replace function _prune_schedule(schedule_name text, clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  pruned schedule;
+begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
+  delete from schedule s using schedule_owner o
+  where s.name = schedule_name collate "C" and o.schedule = s.name
+    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
+    and o.changed_at = s.changed_at
+  returning s.* into pruned;
+  if not found then
+    return false;
+  end if;
+  -- A paused schedule is still paused if it is created again.
+  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
+  delete from schedule_option o where o.schedule = pruned.name;
+  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
+  return true;
+end
+$$;
 
 create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
 returns text
@@ -52354,6 +52522,90 @@ begin
 end
 $$;
 
+create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  other constant text := (
+    select o.application
+    from schedule_owner o
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
+      and o.queues is null and o.application <> list.application
+      and o.digest <> _json_digest(definition)
+      and not exists (select from dormant_schedules d where d.name = s.name));
+begin
+  if other is not null then
+    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
+      using errcode = 'JQ004',
+        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
+          '--force-schedules, or call declare_schedules with force.', list.application);
+  end if;
+end
+$$;
+
+create or replace function _declaration_items(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
+  awaits_dormancy boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned',
+    t.queues is not null and t.dormant_since is null
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and not name_is_shared
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join declared_schedule t on t.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+create or replace function _delete_dormant_schedules(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  dormant text;
+begin
+  for dormant in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.schedule = any (names collate "C") and d.dormant_since is not null
+    for update skip locked
+  loop
+    perform _prune_schedule(dormant, _now());
+    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
+    delete from schedule_owner o where o.schedule = dormant collate "C";
+  end loop;
+end
+$$;
+
 create or replace function _fail_attempts(
   ids bigint[],
   indexes integer[],
@@ -52406,6 +52658,30 @@ begin
 end
 $$;
 
+create or replace function _has_successor(declared declared_schedule, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule s
+    join schedule_owner o on o.schedule = s.name
+    join schedule_report successor on successor.application = o.application
+    where s.name = declared.schedule and _serves_queue(successor.queues, s.queue)
+      and successor.silent_at > clock and isfinite(successor.silent_at)
+      -- Unrelated services may have one default name. Its later worker must therefore have taken
+      -- over the queue, and declare a schedule for it that the last declarer lacked.
+      and (o.state = 'undeclared' or exists (
+        select from schedule_report declarer
+        join schedule other on successor.schedules ? other.name and other.queue = s.queue
+        where declarer.instance = declared.instance and _serves_queue(declarer.queues, s.queue)
+          and declarer.first_seen_at < successor.first_seen_at
+          and not declarer.schedules ? other.name)));
+end
+$$;
+
 create or replace function _move_legacy_history()
 returns void
 language plpgsql
@@ -52420,6 +52696,212 @@ begin
   with moved as (delete from done_job_legacy d where true returning d.*)
   insert into done_job select * from moved m where m.keep_until > (select _now())
   on conflict do nothing;
+end
+$$;
+
+create or replace function _put_list_in_force(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    -- The name of an application may differ between two versions of its code, so a list under any
+    -- name is replaced if one of its schedules has changed.
+    and (d.schedules && changed collate "C"
+      or not name_is_shared and _is_same_application(list, d.application, d.queues));
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+create or replace function _record_declarer(report schedule_report, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+  taken text;
+begin
+  for taken in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where report.schedules ? d.schedule
+      and (d.dormant_since is not null or not exists (
+        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
+    for update skip locked
+  loop
+    perform _revive_schedule(taken);
+    update declared_schedule d set instance = report.instance, queues = report.queues
+    where d.schedule = taken collate "C";
+  end loop;
+
+  -- Workers of earlier releases did not report their schedules. A worker of the same application
+  -- supplies the queues, unless they were stored. A default name must also match by its queue.
+  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
+  from schedule_owner o
+  where o.schedule = d.schedule and d.schedule = any (array(
+    select u.schedule
+    from declared_schedule u
+    join schedule_owner w on w.schedule = u.schedule
+    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
+    where u.queues is null and u.declared_at < clock - report_delay
+      and w.application = report.application
+      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
+    for update of u skip locked));
+end
+$$;
+
+create or replace function _restart_period(
+  declared declared_schedule,
+  declarer_is_silent boolean,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- A named application has declared a list without it, so this is no restart.
+  if exists (
+    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
+  then
+    return interval '0';
+  end if;
+
+  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
+  -- not repeat its ticks. The period is not zero, because two services may have one default name.
+  if exists (
+    select from schedule_report r
+    join schedule_owner o on o.application = r.application and not r.schedules ? o.schedule
+    join schedule added on added.name = o.schedule
+    join schedule s on s.name = declared.schedule and s.queue = added.queue
+    where r.instance = declared.instance
+      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
+  then
+    return interval '10 seconds';
+  end if;
+
+  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
+end
+$$;
+
+create or replace function _review_schedule(
+  declared declared_schedule,
+  prune boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declarers record;
+begin
+  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
+  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
+  into declarers
+  from (
+    select r.silent_at from schedule_report r
+    where not r.stopped and r.schedules ? declared.schedule
+    union all
+    -- A worker that started later would have revived the schedule by declaring it.
+    select u.silent_at from _unreported_declarers(declared) u
+    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
+  ) w;
+
+  if declarers.any_live then
+    perform
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where d.schedule = declared.schedule and d.dormant_since is not null
+    for update skip locked;
+    -- In the select list above, the call would precede the locks, and could wait for them.
+    if found then
+      perform _revive_schedule(declared.schedule);
+    end if;
+    return;
+  end if;
+
+  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
+    select from unnest(declared.queues) q
+    where not exists (
+      -- A worker without regular reports may have crashed long ago.
+      select from schedule_report r
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
+  then
+    update declared_schedule d
+    set dormant_since = clock,
+      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
+    where d.schedule = (
+      -- A worker may have declared the schedule since the caller read the row.
+      select u.schedule from declared_schedule u
+      where u.schedule = declared.schedule and u is not distinct from declared
+      for update skip locked);
+  end if;
+
+  if prune and (not declarers.any_left or declared.restart_until <= clock) then
+    perform _delete_dormant_schedules(array[declared.schedule]);
+  end if;
+end
+$$;
+
+create or replace function _revive_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  dormant declared_schedule;
+  revived schedule;
+begin
+  select * into dormant from declared_schedule d
+  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
+  for update;
+  if not found then
+    return;
+  end if;
+  update declared_schedule d set dormant_since = null, restart_until = null
+  where d.schedule = dormant.schedule;
+  select * into revived from schedule s
+  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
+  for update;
+  if not found then
+    return;
+  end if;
+  if clock >= dormant.restart_until and revived.tick_at < clock then
+    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
+  end if;
+  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
+  where s.name = revived.name;
+  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
+  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
 end
 $$;
 
@@ -52584,6 +53066,24 @@ begin
 end
 $$;
 
+create or replace function _unreported_declarers(declared declared_schedule)
+returns setof worker_report
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select w.*
+  from worker_report w
+  where not w.stopped
+    and not exists (select from schedule_report r where r.instance = w.instance)
+    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
+    and (declared.instance is null
+      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
+end
+$$;
+
 comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
 
 comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
@@ -52602,6 +53102,10 @@ comment on function _expires_for is 'Private: returns whether the claims of a qu
 
 comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
+comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
+
+comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
+
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
 comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
@@ -52616,17 +53120,29 @@ comment on function _sweep_step_failures is 'Private: checks up to n rows of ste
 
 comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
 
+comment on function _declaration_status is 'Private: returns whether a list''s outline is in force, and when the list was last replaced, if ever. The outline is everything except payloads and headers.';
+
+comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
+
+comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
+
 comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
 
 comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
 
 comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
 
+comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
+
 comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
 
 comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
 
 comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
+
+comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
+
+comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
 
 comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
 
@@ -52652,11 +53168,31 @@ comment on function _unpark_failed_in is 'Private: returns whether this session 
 
 comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
 
+comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
+
+comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
+
+comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
+
 comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
+
+comment on function _has_successor is 'Private: returns whether another release of a schedule''s application has removed or replaced the schedule, and serves its queue.';
 
 comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
 
+comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
+comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
+
+comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
+
+comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
+
+comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
+
 comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
+
+comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -30,8 +30,8 @@ FEATURES = {
         postponed_job parked_rank passed_over named_limit limit_pause limit_usage""",
     "Trees and dependencies": "link",
     "Steps, waits and signals": "job_step job_wait step_failure",
-    "Schedules": "schedule schedule_option schedule_owner schedule_declaration pruned_pause"
-    " declared_schedule schedule_report",
+    "Schedules": "schedule schedule_option declared_schedule schedule_definition schedule_report"
+    " schedule_owner schedule_declaration pruned_pause",
     "Topics": "subscription remote_subscription",
     "Monitoring": "worker_report queue_minute task_minute death_count operator_action",
     "Sweeps and failover": "last_sweep sweep_cursor epoch timeline lost_ids",

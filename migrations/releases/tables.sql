@@ -727,7 +727,10 @@ create table declared_schedule (
   instance text collate "C",
   queues text[],
   dormant_since timestamptz,
-  restart_until timestamptz
+  restart_until timestamptz,
+  digest bytea,
+  application text collate "C",
+  first_application text collate "C"
 );
 
 create table schedule_report (
@@ -739,6 +742,18 @@ create table schedule_report (
   first_seen_at timestamptz not null,
   silent_at timestamptz not null
 ) with (fillfactor = 50);
+
+create table schedule_definition (
+  schedule text collate "C" not null,
+  digest bytea not null,
+  definition jsonb not null,
+  seen bigint not null,
+  applications text[] collate "C" not null,
+  queues text[],
+  tick_at timestamptz,
+  last_tick_at timestamptz,
+  primary key (schedule, digest)
+);
 
 create table queue_option (
   queue_id bigint not null,

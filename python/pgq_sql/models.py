@@ -458,7 +458,7 @@ class ScheduleState:
     options: dict[str, Any]
     """The JSON values of the view `schedule_options`."""
     dormant_since: datetime | None = None
-    """When workers stopped declaring the schedule, or None if it is not dormant."""
+    """When its service began to run without the schedule, or None if it is not dormant."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -189,6 +189,8 @@ as $$
       '(queue, due_at)'),
     ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
       '(application, digest)'),
+    ('schedule_definition_pkey', 'schedule_definition', 'primary',
+      '(schedule, digest)'),
     ('schedule_option_pkey', 'schedule_option', 'primary',
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',

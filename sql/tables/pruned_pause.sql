@@ -1,5 +1,6 @@
--- pruned_pause: the schedules that were paused when declare_schedules pruned them. Only an admin
--- may end a pause, so a schedule that is created again with one of these names is paused.
+-- pruned_pause: a table that only the functions of release 0013 use.
+--
+-- Retired in release 0014. It remains for their calls that run during an upgrade.
 create table pruned_pause (
   schedule text collate "C" primary key,
   queue text collate "C" not null

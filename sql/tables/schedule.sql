@@ -104,7 +104,7 @@ comment on column schedule.changed_at is 'Database time of creation or of the la
 comment on column schedule.paused is 'Whether the schedule is paused; tick_at is then infinity.';
 comment on column schedule.tick_at is 'The first unprocessed tick.';
 comment on column schedule.due_at is
-  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
+  'When to process tick_at. It is later if the tick failed or is held, and infinity if dormant.';
 comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
 comment on column schedule.last_job_id is 'The job enqueued for last_run_at.';
 comment on column schedule.last_skip_at is

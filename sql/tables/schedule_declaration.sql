@@ -1,5 +1,6 @@
--- schedule_declaration: the lists of schedules that applications have declared. A list that is here
--- and has been replaced identifies a worker that runs older code.
+-- schedule_declaration: a table that only the functions of release 0013 use.
+--
+-- Retired in release 0014. It remains for their calls that run during an upgrade.
 create table schedule_declaration (
   application text collate "C" not null,
   digest bytea not null,

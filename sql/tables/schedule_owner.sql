@@ -1,5 +1,6 @@
--- schedule_owner: the application that last declared each schedule. A schedule that has no row
--- here, or a different changed_at, was written by a direct call of schedule.
+-- schedule_owner: a table that only the functions of release 0013 use.
+--
+-- Retired in release 0014. It remains for their calls that run during an upgrade.
 create table schedule_owner (
   schedule text collate "C" primary key,
   application text collate "C" not null,

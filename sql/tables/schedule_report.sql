@@ -13,10 +13,10 @@ create table schedule_report (
 
 comment on table schedule_report is 'Written and pruned by report_schedules.';
 comment on column schedule_report.instance is 'Identifies one run of a worker.';
-comment on column schedule_report.application is 'Name of the application, as in schedule_owner.';
+comment on column schedule_report.application is 'Name of the application, or null.';
 comment on column schedule_report.queues is 'Queue names and patterns that the worker serves.';
 comment on column schedule_report.schedules is 'The hash of each definition, by schedule name.';
 comment on column schedule_report.stopped is 'Whether the last report was the final one.';
 comment on column schedule_report.first_seen_at is 'Time of the first report.';
 comment on column schedule_report.silent_at is
-  'When the worker stopped or will have missed three reports; infinity without regular reports.';
+  'When the worker stopped or will have missed three reports.';

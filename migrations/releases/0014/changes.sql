@@ -304,6 +304,46 @@ $$;
 
 comment on function _append_limit_usage is 'Private: replaces the current row of a named limit in limit_usage. It adds `cost` as a start at `clock`. A queue''s place becomes `place`, which is null to leave the line.';
 
+create or replace function _apply_definition(declared declared_schedule, chosen schedule_definition)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  checked constant record := _checked_definition(chosen.definition);
+  replaced record;
+  resume_at timestamptz;
+  changed boolean;
+begin
+  -- A definition that returns before any tick has fired resumes where it stopped. Otherwise the
+  -- restart of a single new worker could lose a tick to the times of the older definition.
+  if declared.digest <> chosen.digest then
+    select nullif(s.tick_at, 'infinity') as tick_at,
+      greatest(s.last_run_at, s.last_skip_at) as last_tick_at
+    into replaced
+    from schedule s where s.name = chosen.schedule
+    for update;
+    update schedule_definition f
+    set tick_at = replaced.tick_at, last_tick_at = replaced.last_tick_at
+    where f.schedule = declared.schedule and f.digest = declared.digest;
+    if chosen.last_tick_at is not distinct from replaced.last_tick_at then
+      resume_at := chosen.tick_at;
+    end if;
+  end if;
+  changed := _store_schedule(checked.given, checked.options, resume_at);
+
+  insert into declared_schedule (schedule, changed_at, declared_at, digest)
+  select s.name, s.changed_at, _now(), chosen.digest from schedule s where s.name = chosen.schedule
+  on conflict (schedule) do update
+  set (changed_at, declared_at, digest) =
+    (excluded.changed_at, excluded.declared_at, excluded.digest);
+  return changed;
+end
+$$;
+
+comment on function _apply_definition is 'Private: makes a schedule match a stored definition, and returns whether it changed. `declared` is its current row of declared_schedule, whose fields are null if it has none.';
+
 create or replace function _apply_import()
 returns table (item text, count bigint)
 language plpgsql
@@ -511,6 +551,73 @@ begin
     r.retry_jitter := '[0.8,1.2]';
   end if;
   return r;
+end
+$$;
+
+create or replace function _apply_schedule_edit(before schedule, edited schedule)
+returns schedule
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  timing_changed boolean;
+begin
+  perform _check_edited_job(before, edited);
+
+  -- This is no error, because one UPDATE may set the time zone of all schedules.
+  if edited.cron is null and nullif(edited.timezone, before.timezone) is not null then
+    raise warning 'schedule "%" has an interval, so it ignores timezone', edited.name
+      using errcode = '01JQ1',
+        hint = 'Intervals count from 1970-01-01 UTC. Use cron for a local time of day.';
+  end if;
+  edited.timezone := case when edited.cron is not null then coalesce(edited.timezone, 'UTC') end;
+
+  -- As intervals, '1 month' equals '30 days'.
+  if edited.every::text is distinct from before.every::text then
+    perform _check_period('every', edited.every);
+  end if;
+  timing_changed := (edited.cron, edited.every, edited.timezone)
+    is distinct from (before.cron, before.every, before.timezone);
+  if timing_changed then
+    -- Unlike the function schedule, the view accepts any positive interval and misfire_window.
+    perform _check_times(edited.cron,
+      case when edited.every > interval '0' then greatest(edited.every, interval '1 second')
+        else edited.every end,
+      edited.timezone);
+    edited.times := _parse_cron(edited.cron);
+    edited.every := _fixed_interval(edited.every);
+    perform _check_schedule_runs(edited, clock);
+  end if;
+
+  if nullif(edited.misfire_window, before.misfire_window) <= interval '0' then
+    raise exception 'misfire_window must be positive'
+      using errcode = '22023', detail = format('misfire_window = %s', edited.misfire_window);
+  end if;
+  -- The default window of skip would drop the missed ticks that the new misfire is meant to run.
+  if edited.misfire <> before.misfire and edited.misfire_window = before.misfire_window then
+    edited.misfire_window := nullif(before.misfire_window, _misfire_window(before.misfire, null));
+  end if;
+  edited.misfire_window := _misfire_window(edited.misfire, edited.misfire_window);
+
+  if edited.paused then
+    edited.tick_at := 'infinity';
+  elsif timing_changed or before.tick_at = 'infinity' then
+    edited.tick_at := _tick_after_change(before, edited, clock);
+  end if;
+  if edited.tick_at <> before.tick_at then
+    edited.due_at := edited.tick_at;
+    edited.last_error := null;
+    perform _notify_of_tick(edited);
+  end if;
+
+  if edited.name <> before.name then
+    -- A DELETE on the view may have left options under the new name.
+    delete from schedule_option o where o.schedule = edited.name;
+    update schedule_option o set schedule = edited.name where o.schedule = before.name;
+  end if;
+  return edited;
 end
 $$;
 
@@ -1249,6 +1356,108 @@ begin
 end
 $$;
 
+create or replace function _checked_definition(
+  definition jsonb,
+  out given schedule,
+  out options jsonb
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  arguments constant jsonb :=
+    to_jsonb(jsonb_populate_record(given, '{}')) - _schedule_state_columns();
+  unknown constant text := (
+    select min(k) from jsonb_object_keys(definition - 'options') k where not arguments ? k);
+  checked record;
+begin
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  end if;
+  given := jsonb_populate_record(given, definition);
+  -- A payload can be JSON's null.
+  given.payload := coalesce(definition -> 'payload', '{}');
+  checked := _checked_schedule(given, coalesce(nullif(definition -> 'options', 'null'), '{}'));
+  given := checked.given;
+  options := checked.options;
+end
+$$;
+
+comment on function _checked_definition is 'Private: calls _checked_schedule with the arguments in a JSON object.';
+
+create or replace function _checked_schedule(inout given schedule, inout options jsonb)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(given.queue);
+  clock constant timestamptz := _now();
+  retries record;
+begin
+  perform _check_schedule(given.name, given.misfire, given.misfire_window, given.overlap);
+  perform _check_times(given.cron, given.every, given.timezone);
+  perform _check_run_options(
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter);
+  if options ->> 'retry_for' is not null then
+    retries := _retry_settings(
+      options, coalesce(given.expires_in, target.expires_in), given.max_attempts,
+      given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
+      given.retry_jitter);
+    given.max_attempts := retries.max_attempts;
+    given.retry_backoff := retries.retry_backoff;
+    given.retry_factor := retries.retry_factor;
+    given.retry_delay := retries.retry_delay;
+    given.retry_max_delay := retries.retry_max_delay;
+    given.retry_jitter := retries.retry_jitter;
+    options := options - 'retry_for';
+  end if;
+  given.priority := coalesce(given.priority, 0);
+  perform _check_job(target, given.payload, _tick_headers(given.headers, given.name, clock),
+    given.priority, null, null);
+  perform _check_group(given.group_key);
+  perform _check_dedup(given.dedup_key, null, null, null, timed => false);
+  if target.policy <> 'standard' then
+    perform _apply_policy(target, null, null, given.dedup_key, given.group_key);
+  end if;
+  perform _apply_job_options(target, options);
+  if jsonb_strip_nulls(options) ?| '{external_id,dedup_aligned,dedup_offset}' then
+    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
+      using errcode = '22023';
+  end if;
+  options := nullif(jsonb_strip_nulls(options), '{}');
+
+  if _fixed_interval(given.every) is distinct from (
+    select s.every from schedule s where s.name = given.name)
+  then
+    perform _check_period('every', given.every);
+  elsif _has_months(given.every) then
+    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
+    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar',
+      given.name
+      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  end if;
+  given.times := _parse_cron(given.cron);
+  given.every := _fixed_interval(given.every);
+  given.timezone := case when given.cron is not null then coalesce(given.timezone, 'UTC') end;
+  given.misfire_window := _misfire_window(given.misfire, _fixed_interval(given.misfire_window));
+  given.misfire := coalesce(given.misfire, 'one');
+  given.overlap := coalesce(given.overlap, 'allow');
+  given.visibility_timeout := _fixed_interval(given.visibility_timeout);
+  given.expires_in := _fixed_interval(given.expires_in);
+  given.retry_delay := _fixed_interval(given.retry_delay);
+  given.retry_max_delay := _fixed_interval(given.retry_max_delay);
+  perform _check_schedule_runs(given, clock);
+end
+$$;
+
+comment on function _checked_schedule is 'Private: validates the arguments of schedule, and returns them as they are stored.';
+
 create or replace function _choose_batch(
   target queue,
   candidates tid[],
@@ -1619,6 +1828,73 @@ begin
 end
 $$;
 
+create or replace function _declare_definition(definition jsonb, application text, queues text[])
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  name constant text collate "C" := definition ->> 'name';
+  declared declared_schedule;
+  clock timestamptz;
+  stored schedule_definition;
+  rivals record;
+  outcome text;
+begin
+  -- A name that is too long would not fit into an index.
+  perform _check_schedule(name, null, null, null);
+  perform from declared_schedule d where d.schedule = name for update;
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = name;
+  clock := _now();
+  stored := _store_definition(definition, application, queues, clock);
+
+  -- 1. Find the live workers that have another definition.
+  select count(*) > 0 as exist,
+    bool_or(not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.application <> application) as other_application
+  into rivals
+  from _schedule_declarers(name, clock) w
+  where w.seen <> stored.seen;
+  if rivals.other_application is not null
+    and application is distinct from declared.first_application
+  then
+    raise exception 'schedule "%" belongs to application "%"', name, rivals.other_application
+      using errcode = 'JQ004',
+        detail = 'A live worker of that application declares it differently.',
+        hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
+          'application.';
+  end if;
+
+  -- 2. Reports decide between workers, so a script changes nothing that they declare.
+  if rivals.exist and declared.digest <> stored.digest then
+    perform _checked_definition(definition);
+    return case when rivals.conflict then 'conflict' else 'deferred' end;
+  end if;
+
+  -- 3. Otherwise the definition applies. It counts as a script's until a worker reports it.
+  outcome := case
+    when not exists (select from schedule s where s.name = name) then 'created'
+    when declared.schedule is null then 'overwritten'
+    when declared.dormant_since is null and not _is_same_service(
+      application, queues, declared.application, _queues_of_service(declared)) then 'taken over'
+    else 'updated' end;
+  if not _apply_definition(declared, stored) then
+    outcome := 'unchanged';
+  end if;
+  declared.schedule := name;
+  perform _set_declarer(declared, null,
+    case when declared.digest = stored.digest then declared.queues end, application);
+  return case when rivals.conflict then 'conflict' else outcome end;
+end
+$$;
+
+comment on function _declare_definition is 'Private: stores one definition of a list, applies it unless live workers declare another, and returns the outcome. The application is null if it has no name.';
+
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
   copied bigint[],
@@ -1691,6 +1967,43 @@ end
 $$;
 
 comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs, schedules and named limits.';
+
+create or replace function _delete_moved_schedules(queues text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(
+    select s.name from schedule s where s.queue = any (queues) order by s.name);
+begin
+  perform unschedule(n) from unnest(names) n;
+end
+$$;
+
+create or replace function _delete_schedule(schedule_name text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  existed boolean;
+begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
+  delete from schedule s where s.name = schedule_name collate "C";
+  existed := found;
+  if existed then
+    delete from schedule_option o where o.schedule = schedule_name collate "C";
+    delete from schedule_definition f where f.schedule = schedule_name collate "C";
+  end if;
+  return existed;
+end
+$$;
+
+comment on function _delete_schedule is 'Private: deletes a schedule with its options and definitions, and returns whether it existed.';
 
 create or replace function _due_in_lane(
   lane bigint,
@@ -2266,6 +2579,8 @@ as $$
       '(queue, due_at)'),
     ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
       '(application, digest)'),
+    ('schedule_definition_pkey', 'schedule_definition', 'primary',
+      '(schedule, digest)'),
     ('schedule_option_pkey', 'schedule_option', 'primary',
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
@@ -2295,6 +2610,31 @@ as $$
     ('worker_report_pkey', 'worker_report', 'primary',
       '(instance)')
 $$;
+
+create or replace function _expire_dormant_schedules(n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  expired text;
+begin
+  for expired in
+    -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
+    select s.name
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.dormant_since < _now() - interval '30 days' and not s.paused
+    limit n
+    for update skip locked
+  loop
+    perform _delete_schedule(expired);
+  end loop;
+end
+$$;
+
+comment on function _expire_dormant_schedules is 'Private: deletes up to n schedules that have been dormant for 30 days.';
 
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
@@ -3048,6 +3388,98 @@ begin
   from unnest(queue_ids) q (id)
   cross join lateral (select * from subscription k where k.queue_id = q.id offset 0) s
   order by s.queue_id, s.pattern;
+end
+$$;
+
+create or replace function _export_schedules(queues text[])
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
+begin
+  return jsonb_build_object(
+    'schedule', array(select s::text from schedule s where s.name = any (names)),
+    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
+    'declared_schedule', array(
+      select d::text from declared_schedule d where d.schedule = any (names)),
+    'schedule_definition', array(
+      select f::text from schedule_definition f where f.schedule = any (names)));
+end
+$$;
+
+comment on function _export_schedules is 'Private: returns the schedules of queues, with their options and definitions.';
+
+create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  due schedule := locked;
+  blocked boolean := due.overlap = 'skip' and _can_run(due.last_job_id);
+  tick timestamptz := due.tick_at;
+  following timestamptz;
+  result record;
+  new_job_id bigint;
+  enqueued bigint := 0::bigint;
+  declared record;
+  due_again_at timestamptz;
+begin
+  select d.dormant_since is not null as is_dormant,
+    d.instance is not null and not _is_live_declarer(d.instance, _now()) as lacks_worker
+  into declared
+  from declared_schedule d where d.schedule = due.name and d.changed_at = due.changed_at;
+  -- In both cases tick_at stays, so that misfire applies to the ticks that are held back.
+  if declared.is_dormant then
+    update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
+    return enqueued;
+  elsif declared.lacks_worker then
+    n := case when exists (
+        select from job j where j.id = due.last_job_id and not _has_started(j.token))
+      and _can_run(due.last_job_id) then 0 else 1 end;
+    -- A consumer that does not declare the schedule may start the waiting job.
+    due_again_at := least(
+      _next_tick(due.times, due.every, due.timezone, until), until + interval '1 minute');
+  end if;
+  if tick < until - due.misfire_window then
+    tick := _next_tick(
+      due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
+  end if;
+  while tick <= until and enqueued < n loop
+    following := _next_tick(due.times, due.every, due.timezone, tick);
+    if following <= until and (due.misfire <> 'all' or blocked) then
+      tick := _latest_tick(due.times, due.every, due.timezone, following, until);
+      following := _next_tick(due.times, due.every, due.timezone, tick);
+    end if;
+    if not blocked then
+      result := _enqueue_tick(due, tick);
+      blocked := result.outcome = 'existing';
+      new_job_id := result.job_id;
+    end if;
+    if blocked then
+      due.last_skip_at := tick;
+    else
+      due.last_run_at := tick;
+      due.last_job_id := new_job_id;
+      enqueued := enqueued + 1;
+      blocked := due.overlap = 'skip';
+    end if;
+    tick := following;
+  end loop;
+  update schedule s
+  set tick_at = tick, due_at = greatest(tick, due_again_at), last_run_at = due.last_run_at,
+    last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
+  where s.name = due.name;
+  return enqueued;
 end
 $$;
 
@@ -4056,6 +4488,43 @@ begin
 end
 $$;
 
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  delete from declared_schedule d where d.schedule = any (names);
+  insert into declared_schedule
+  select (r::declared_schedule).* from jsonb_array_elements_text(exported -> 'declared_schedule') r;
+  insert into schedule select * from unnest(moved);
+  -- A DELETE on the view schedules leaves the options behind.
+  delete from schedule_option o where o.schedule = any (names);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  delete from schedule_definition f where f.schedule = any (names);
+  insert into schedule_definition
+  select (r::schedule_definition).*
+  from jsonb_array_elements_text(exported -> 'schedule_definition') r;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;
+
 create or replace function _insert_new_batch(
   target queue,
   shared job_request,
@@ -4346,6 +4815,35 @@ as $$
       ('_now', 'function', '{observer,admin}', '0001', null)
   ) v (name, kind, capabilities, release, route)
 $$;
+
+create or replace function _is_live_declarer(instance text, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule_report r
+    where r.instance = _is_live_declarer.instance collate "C" and r.silent_at > clock);
+end
+$$;
+
+comment on function _is_live_declarer is 'Private: returns whether a worker has neither stopped nor missed three reports of its schedules.';
+
+create or replace function _is_same_service(
+  application text,
+  queues text[],
+  other_application text,
+  other_queues text[]
+)
+returns boolean
+language sql
+immutable
+return coalesce(
+  application collate "C" = other_application, queues collate "C" && other_queues, true);
+
+comment on function _is_same_service is 'Private: returns whether two declarers of a schedule belong to one service. Their names decide if both have one, and otherwise whether they share a queue. Null queues are unknown.';
 
 create or replace function _is_tenant(queue_id bigint, key text)
 returns setof boolean
@@ -5786,6 +6284,22 @@ as $$
       else greatest(least(4 * (clock - created_at), '24 hours'), '10 minutes') end)
 $$;
 
+create or replace function _notify_of_tick(changed schedule)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform _notify_of_jobs(q.id, can_start => changed.tick_at <= clock) from queue q
+  where q.name = changed.queue and q.current and changed.tick_at < clock + interval '1 minute';
+end
+$$;
+
+comment on function _notify_of_tick is 'Private: notifies the idle consumers of a schedule''s queue if its new tick is soon.';
+
 create or replace function _own_objects()
 returns table (kind text, name text)
 language plpgsql
@@ -5802,6 +6316,7 @@ begin
     '_advice_session_state()',
     '_advice_state()',
     '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
+    '_apply_definition(declared_schedule,schedule_definition)',
     '_await_predecessor(bigint,bigint)',
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
@@ -5818,6 +6333,8 @@ begin
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
+    '_checked_definition(jsonb)',
+    '_checked_schedule(schedule,jsonb)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
@@ -5830,9 +6347,11 @@ begin
     '_crash_limit(bigint)',
     '_death_findings()',
     '_declaration_items(schedule_declaration,jsonb[],boolean)',
+    '_declare_definition(jsonb,text,text[])',
     '_defer_reviews(bigint[])',
     '_delete_dormant_schedules(text[])',
     '_delete_expired_history(regclass,date,integer)',
+    '_delete_schedule(text)',
     '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
     '_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)',
@@ -5844,6 +6363,7 @@ begin
     '_evaluate_dependencies(bigint[],bigint)',
     '_evaluate_next_in_groups(queue,text[],bigint)',
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
+    '_expire_dormant_schedules(integer)',
     '_expired_lease_hint()',
     '_explain_named_limits(bigint,bigint,timestamp with time zone)',
     '_exported_schedules(bigint[])',
@@ -5875,12 +6395,14 @@ begin
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_frequent(schedule,timestamp with time zone)',
     '_is_key_held(bigint,text)',
+    '_is_live_declarer(text,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
+    '_is_same_service(text,text[],text,text[])',
     '_is_tenant(bigint,text)',
     '_is_valid_place(limit_place,timestamp with time zone)',
     '_is_worker_label(text)',
@@ -5924,6 +6446,7 @@ begin
     '_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
+    '_notify_of_tick(schedule)',
     '_notify_waiters()',
     '_open_write_budget()',
     '_own_place(bigint,text[],timestamp with time zone)',
@@ -5942,9 +6465,11 @@ begin
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
     '_prune_parked_ranks(bigint,text,bigint)',
+    '_prune_unlisted(text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queue_limits(bigint)',
     '_queues_of_limits(text[])',
+    '_queues_of_service(declared_schedule)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_rate_limited_until(queue,throttle)',
@@ -5959,9 +6484,11 @@ begin
     '_recovery_cursor_id(bigint)',
     '_relation_classes()',
     '_release_advice_lock()',
+    '_release_ticks(text)',
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
+    '_resolve_schedule(text)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -5983,15 +6510,22 @@ begin
     '_scale_sample(bigint,bigint,bigint)',
     '_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)',
     '_scan_in_turn(queue,integer,boolean,boolean,bigint)',
+    '_schedule_conflicts(timestamp with time zone)',
+    '_schedule_declarers(text,timestamp with time zone)',
+    '_schedule_state_columns()',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
+    '_service_runs(declared_schedule,timestamp with time zone)',
     '_set_advice_state(jsonb)',
+    '_set_declarer(declared_schedule,text,text[],text)',
     '_set_write_limit(bigint)',
     '_settle_crashes(bigint[],bigint[],text[],interval[])',
     '_settle_failures(bigint[],bigint[],text[],interval[],boolean)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_store_definition(jsonb,text,text[],timestamp with time zone)',
+    '_store_schedule(schedule,jsonb,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
     '_sweep_side_table(regclass,integer,interval,boolean,name)',
@@ -6044,6 +6578,7 @@ begin
     'named_limits',
     'operator_action',
     'parked_rank',
+    'schedule_definition',
     'schedule_report',
     'stopped_attempt']);
 end
@@ -6453,6 +6988,31 @@ $$;
 
 comment on function _prune_parked_ranks is 'Private: deletes up to n of a tenant''s first hints, until one still applies.';
 
+create or replace function _prune_unlisted(schedule_name text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = schedule_name collate "C" and not s.paused
+    and (d.instance is null or d.dormant_since is not null)
+    and not exists (select from _schedule_declarers(schedule_name, clock))
+  for update of d, s;
+  if not found then
+    return false;
+  end if;
+  return _delete_schedule(schedule_name);
+end
+$$;
+
+comment on function _prune_unlisted is 'Private: deletes a schedule that its application no longer lists, unless it is paused or workers may need it. Returns whether it did.';
+
 create or replace function _queue_limits(queue_id bigint)
 returns setof text[]
 language sql
@@ -6478,6 +7038,21 @@ as $$
 $$;
 
 comment on function _queues_of_limits is 'Private: returns the queues that use any of the named limits.';
+
+create or replace function _queues_of_service(declared declared_schedule)
+returns text[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return declared.queues || (
+    select f.queues from schedule_definition f
+    where f.schedule = declared.schedule and f.digest = declared.digest);
+end
+$$;
+
+comment on function _queues_of_service is 'Private: returns the queues of the last declarer of a schedule and of its code, or null if they are unknown.';
 
 create or replace function _rate_limited_until(target queue, state throttle)
 returns setof timestamptz
@@ -7056,7 +7631,7 @@ as $$
         'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
         'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
         'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
-        'operator_action', 'limit_pause']),
+        'operator_action', 'limit_pause', 'schedule_definition']),
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
@@ -7155,6 +7730,30 @@ begin
     where r.outcome in ('released', 'cancelled'));
 end
 $$;
+
+create or replace function _release_ticks(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  released schedule;
+begin
+  -- The error of a due tick stays until that tick fires. Any other is that of _resolve_schedule.
+  update schedule s
+  set due_at = s.tick_at, last_error = case when s.tick_at <= clock then s.last_error end
+  where s.name = schedule_name collate "C" and not s.paused
+    and (s.due_at <> s.tick_at or s.last_error is not null)
+  returning s.* into released;
+  if found then
+    perform _notify_of_tick(released);
+  end if;
+end
+$$;
+
+comment on function _release_ticks is 'Private: makes the ticks due that a schedule has held back for lack of a worker.';
 
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
@@ -7325,6 +7924,76 @@ end
 $$;
 
 comment on function _require_limits is 'Private: rejects a name that is not a named limit.';
+
+create or replace function _resolve_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declared declared_schedule;
+  clock timestamptz;
+  chosen record;
+  detail text;
+begin
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = schedule_name collate "C"
+  for update skip locked;
+  if not found then
+    return;
+  end if;
+  clock := _now();
+
+  -- 1. The schedule stays with its service while that has a live worker, but the application that
+  -- had it first takes it back. Within a service, the definition that was first seen last applies.
+  with declarer as (
+    select * from _schedule_declarers(schedule_name, clock)
+  ), service as (
+    select w.application, w.queues from declarer w where w.application = declared.first_application
+    union all
+    select declared.application, _queues_of_service(declared)
+    limit 1
+  )
+  select w.* into chosen
+  from declarer w, service v
+  order by _is_same_service(w.application, w.queues, v.application, v.queues) desc,
+    w.seen desc nulls last, w.first_seen_at desc, w.instance
+  limit 1;
+
+  -- 2. Without a live declarer, it fires until its service runs. That of a script always fires.
+  if not found then
+    update declared_schedule d set dormant_since = clock
+    where d.schedule = declared.schedule and d.instance is not null and d.dormant_since is null
+      and _service_runs(declared, clock);
+    return;
+  end if;
+
+  -- 3. Apply the definition. One that is not stored keeps the schedule as it is.
+  if chosen.seen is null then
+    chosen.application := declared.application;
+  elsif chosen.digest is distinct from declared.digest then
+    begin
+      perform _apply_definition(declared, f)
+      from schedule_definition f where f.schedule = declared.schedule and f.digest = chosen.digest;
+    exception when others then
+      get stacked diagnostics detail = pg_exception_detail;
+      -- The withdrawn definition must not fire in the meantime. Each report tries again.
+      update schedule s
+      set due_at = greatest(s.due_at, chosen.silent_at),
+        last_error = left(concat_ws(': ',
+          'cannot apply the declared definition', sqlerrm, nullif(detail, '')), 8192)
+      where s.name = declared.schedule and not s.paused;
+      return;
+    end;
+  end if;
+  perform _set_declarer(declared, chosen.instance, chosen.served, chosen.application);
+end
+$$;
+
+comment on function _resolve_schedule is 'Private: gives a declared schedule the definition of its live workers. Without any, it makes the schedule dormant if its service runs.';
 
 comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is its retry_max_delay in seconds.';
 
@@ -7901,6 +8570,156 @@ begin
 end
 $$;
 
+create or replace function _schedule_conflicts(clock timestamptz)
+returns table (name text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  longest_rollout constant interval := interval '1 hour';
+  rename constant text := 'Only one definition applies. Give each service''s schedule its own name';
+begin
+  return query
+  select d.schedule,
+    case when rival.is_other_service
+      then 'live workers of different services declare it differently'
+      when taken.is_taken then format('application "%s" had it first, and another has changed it',
+        d.first_application)
+      else 'live workers have declared it differently for an hour' end,
+    case when rival.is_other_service then rename || '.'
+      when taken.is_taken then format('%s. If the schedule has moved or the application was '
+        'renamed, run this, and then restart a worker: select %I.unschedule(%L);',
+        rename, current_schema(), d.schedule)
+      else rename || ', or finish the rollout. Keep the payload constant.' end
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  join schedule_definition f on f.schedule = d.schedule and f.digest = d.digest
+  cross join lateral (
+    select bool_or(
+        not _is_same_service(w.application, w.queues, d.application, d.queues || f.queues)
+      ) filter (where w.seen <> f.seen) as is_other_service,
+      count(distinct w.seen) filter (where w.first_seen_at <= clock - longest_rollout) > 1
+        as has_lasted
+    from _schedule_declarers(d.schedule, clock) w
+  ) rival
+  cross join lateral (
+    select d.dormant_since is null and d.first_application <> all (f.applications)
+      and not _is_same_service(d.application, d.queues || f.queues, d.first_application, (
+        select o.queues from schedule_definition o
+        where o.schedule = d.schedule and d.first_application = any (o.applications)
+        order by o.seen desc
+        limit 1))
+  ) taken (is_taken)
+  where rival.is_other_service or rival.has_lasted or taken.is_taken;
+end
+$$;
+
+comment on function _schedule_conflicts is 'Private: returns the schedules for which a declared definition does not apply, except during a rollout.';
+
+create or replace function _schedule_declarers(name text, clock timestamptz)
+returns table (
+  instance text, digest bytea, seen bigint, application text, served text[], queues text[],
+  first_seen_at timestamptz, silent_at timestamptz
+)
+language sql
+stable
+as $$
+  select r.instance, decode(r.schedules ->> name, 'base64'), f.seen,
+    case when r.application = any (f.applications) then r.application end,
+    r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
+  from schedule_report r
+  left join schedule_definition f
+    on f.schedule = name collate "C" and f.digest = decode(r.schedules ->> name, 'base64')
+  where r.silent_at > clock and r.schedules ? name
+$$;
+
+comment on function _schedule_declarers is 'Private: returns the live workers that declare a schedule.';
+
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  -- Ticks fire slightly early, and a small correction of the clock needs no action.
+  soon constant timestamptz := clock + interval '1 minute';
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    'The tick is retried every minute. ' || case when target.is_missing
+      then format('Create the queue. If it was dropped on purpose, delete the schedule too. To do '
+        'so, run: select %I.unschedule(%L);', current_schema(), s.name)
+      else 'Fix the cause, or stop the ticks with pause_schedule.' end
+  from schedule s
+  cross join lateral (
+    select not exists (select from queue q where q.name = s.queue and q.current)
+  ) target (is_missing)
+  where (s.last_error is not null and not _is_paused_by_import(s) or target.is_missing)
+    and not exists (select from dormant_schedules d where d.name = s.name);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    format('Start a worker with sweeps on. Or, under READ COMMITTED, claim from the queue or every '
+      'minute run: select %I.sweep();', current_schema())
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+
+  return query
+  select 'info', 'dormant schedule', format('schedule "%s"', d.name),
+    format('its service has run without declaring it since %s, so it enqueues no jobs',
+      d.dormant_since),
+    format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
+      '30 days, unless it is paused. To delete it now, run: select %I.unschedule(%L);',
+      current_schema(), d.name)
+  from dormant_schedules d;
+
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', c.name), c.detail, c.hint
+  from _schedule_conflicts(clock) c;
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('live workers declare it, and a direct call of schedule changed it at %s', s.changed_at),
+    'To restore the declared schedule, restart a worker.'
+  from schedule s
+  where case when not exists (
+      select from declared_schedule d where d.schedule = s.name and d.changed_at = s.changed_at)
+    then s.changed_at > (select max(w.first_seen_at) from _schedule_declarers(s.name, clock) w) end;
+
+  return query
+  select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
+    format('no tick fires until %s', s.tick_at),
+    format('Check the server''s clock, which was probably set back. Ticks that fired early can '
+      'fire again if you continue from the current time. To do so, as the owner of the schema, '
+      'run: update %1$I.schedules set paused = true, last_run_at = null, last_skip_at = null '
+      'where name = %2$L; select %1$I.resume_schedule(%2$L);', current_schema(), s.name)
+  from schedule s
+  -- CASE computes a tick only for schedules that may be ahead.
+  where case
+    when s.paused or s.tick_at <= soon then false
+    -- A tick that misfire_window drops advances the schedule without recording a time.
+    when greatest(s.last_run_at, s.last_skip_at, s.changed_at) > soon
+      or s.misfire_window is not null
+      then s.tick_at > _next_tick(s.times, s.every, s.timezone, soon)
+  end;
+end
+$$;
+
+create or replace function _schedule_state_columns()
+returns text[]
+language sql
+immutable
+return '{times,changed_at,paused,tick_at,due_at,last_run_at,last_job_id,last_skip_at,last_error}'
+  ::text[];
+
+comment on function _schedule_state_columns is 'Private: returns the columns of schedule that are no arguments of the function.';
+
 comment on function _search_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 
 create or replace function _select_queues_to_sweep(
@@ -7932,6 +8751,56 @@ begin
   earlier_work_left := start.work_left and not covers_all;
 end
 $$;
+
+create or replace function _service_runs(declared declared_schedule, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  target constant text := (select s.queue from schedule s where s.name = declared.schedule);
+  own_queues constant text[] :=
+    case when _serves_queue(declared.queues, target) then array[target] else declared.queues end;
+begin
+  return exists (
+    select from schedule_report r
+    where r.silent_at > clock
+      and case when declared.application is not null then r.application = declared.application
+        else exists (select from unnest(own_queues) q where _serves_queue(r.queues, q)) end);
+end
+$$;
+
+comment on function _service_runs is 'Private: returns whether the service that last declared a schedule has a live worker.';
+
+create or replace function _set_declarer(
+  declared declared_schedule,
+  instance text,
+  served text[],
+  application text
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  -- Any service may take the name of a dormant schedule.
+  first_application constant text := coalesce(
+    case when declared.dormant_since is null then declared.first_application end, application);
+begin
+  update declared_schedule d
+  set (instance, queues, application, first_application, dormant_since) =
+    (instance, served, application, first_application, null)
+  where d.schedule = declared.schedule
+    and (d.instance, d.queues, d.application, d.first_application, d.dormant_since)
+      is distinct from (instance, served, application, first_application, null);
+  perform _release_ticks(declared.schedule);
+end
+$$;
+
+comment on function _set_declarer is 'Private: records who declares a schedule, and lets it fire. A script has no instance.';
 
 create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
 returns boolean
@@ -8350,6 +9219,114 @@ as $$
   from classified c
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
+
+create or replace function _store_definition(
+  definition jsonb,
+  application text,
+  queues text[],
+  clock timestamptz
+)
+returns schedule_definition
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  max_unused constant integer := 10;
+  name constant text collate "C" := definition ->> 'name';
+  stored schedule_definition;
+begin
+  insert into schedule_definition as f (schedule, digest, definition, seen, applications, queues)
+  select name, _json_digest(definition), definition, coalesce(max(o.seen), 0) + 1,
+    array_remove(array[application], null), queues
+  from schedule_definition o where o.schedule = name
+  on conflict on constraint schedule_definition_pkey do update
+  -- The upgrade to 0014 has copied the definition from the schedule, which may have been edited.
+  set definition = excluded.definition,
+    applications = array_remove(f.applications, application) || excluded.applications,
+    queues = coalesce(excluded.queues, f.queues)
+  returning f.* into stored;
+
+  delete from schedule_definition f
+  where f.schedule = name and f.digest = any (array(
+    select o.digest
+    from schedule_definition o
+    where o.schedule = name and o.digest <> stored.digest
+      and not exists (
+        select from declared_schedule d where d.schedule = name and d.digest = o.digest)
+      and o.digest not in (select w.digest from _schedule_declarers(name, clock) w)
+    order by o.seen desc
+    offset max_unused));
+  return stored;
+end
+$$;
+
+comment on function _store_definition is 'Private: stores a definition of a schedule, and forgets the oldest unused ones.';
+
+create or replace function _store_schedule(updated schedule, options jsonb, resume_at timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  before schedule;
+begin
+  select * into before from schedule s where s.name = updated.name;
+  -- Only the definitions are compared.
+  select before.changed_at, before.paused, before.tick_at, before.due_at, before.last_run_at,
+    before.last_job_id, before.last_skip_at, before.last_error
+  into updated.changed_at, updated.paused, updated.tick_at, updated.due_at, updated.last_run_at,
+    updated.last_job_id, updated.last_skip_at, updated.last_error;
+  if updated is not distinct from before and options is not distinct from (
+    select o.options from schedule_option o where o.schedule = updated.name)
+    and not _is_paused_by_import(before)
+  then
+    return false;
+  end if;
+
+  loop
+    select * into before from schedule s where s.name = updated.name for update;
+    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
+    updated.last_run_at := before.last_run_at;
+    updated.last_job_id := before.last_job_id;
+    updated.last_skip_at := before.last_skip_at;
+    updated.tick_at := case
+      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
+      when updated.paused
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
+        then before.tick_at
+      else coalesce(resume_at, _tick_after_change(before, updated, clock))
+    end;
+    updated.due_at := updated.tick_at;
+    updated.last_error := null;
+    updated.changed_at := clock;
+    if before.name is null then
+      insert into schedule values (updated.*) on conflict do nothing;
+    else
+      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
+      update schedule s set tick_at = '-infinity' where s.name = updated.name;
+      update schedule s
+      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
+        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
+        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
+      where s.name = updated.name;
+    end if;
+    exit when found;
+  end loop;
+  delete from schedule_option o where o.schedule = updated.name;
+  insert into schedule_option select updated.name, options where options is not null;
+  perform _notify_of_tick(updated);
+  return true;
+end
+$$;
+
+comment on function _store_schedule is 'Private: stores the result of _checked_schedule, and returns whether anything changed.';
 
 create or replace function _sweep_group_limits(n integer)
 returns boolean
@@ -9451,6 +10428,110 @@ begin
     unnest(_settle_failures(job_ids, tokens, errors, null, is_final => true));
 end
 $$;
+
+create or replace function declare_schedules(
+  application text,
+  schedules jsonb[],
+  queues text[] default null,
+  prune boolean default false,
+  force boolean default false
+)
+returns table (name text, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  -- The Django workers of package 0.13 all pass `django`.
+  named_application constant text collate "C" := case
+    when not starts_with(application collate "C", 'default:') then nullif(application, 'django')
+  end;
+  definition jsonb;
+begin
+  perform _check_caller('declare_schedules');
+  perform _require_read_committed('declare_schedules');
+  if not coalesce(
+    octet_length(regexp_replace(application collate "C", '^default:', '')) between 1 and 200, false)
+  then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  elsif schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  elsif cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+
+  -- A new name has no row to lock. This mode does not block the writes of reports.
+  lock table schedule_definition in share update exclusive mode;
+  for name, definition in
+    select (d ->> 'name') collate "C", d from unnest(schedules) d
+    union all
+    select d.schedule, null
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.application = named_application and d.schedule <> all (names)
+      and coalesce(_queues_of_service(d) collate "C" && queues, true)
+    order by 1
+  loop
+    if definition is not null then
+      outcome := _declare_definition(definition, named_application, queues);
+    elsif prune then
+      outcome := case when _prune_unlisted(name) then 'pruned' else 'undeclared' end;
+    else
+      outcome := 'undeclared';
+    end if;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function declare_schedules is $comment$
+Creates or updates all schedules of an application, and finds those that it no longer lists.
+
+A worker calls `report_schedules` in the same transaction, and that function has the rules for its
+schedules. Those of a script always fire, until a worker declares them.
+
+Returns one row per schedule, in name order, with one of these outcomes:
+
+- `created`, `updated`, `unchanged`: The schedule is as declared.
+- `overwritten`: The schedule came from `schedule` or an import, and is now as declared.
+- `taken over`: The schedule is as declared. It belonged to another service, which has no live
+  worker that declares it.
+- `deferred`: Live workers declare another definition. This one is stored, and the schedule does not
+  change before a worker reports it.
+- `conflict`: A live worker of another service declares another definition. The schedule stays with
+  the service that had it first.
+- `undeclared`: The application declared the schedule last, but no longer lists it.
+- `pruned`: Such a schedule was deleted because of `prune`.
+
+The call raises JQ004 if a live worker of another named application declares a schedule differently,
+unless the caller's application had it first. That order starts anew when the schedule is dormant or
+deleted.
+
+Arguments:
+  application: The name of the application, 1 to 200 bytes. One that starts with `default:`, or is
+    `django`, counts as no name. No schedule is then `undeclared` or `pruned`.
+  schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
+    must be distinct.
+  queues: All queues of the application, or null. The array must not be empty. Without two names,
+    declarers belong to one service if they share a queue. A schedule of the same application is not
+    `undeclared` if it was declared with entirely different queues.
+  prune: Whether to delete the schedules that are no longer listed. A paused one stays, and one that
+    workers have reported must be dormant.
+  force: Ignored.
+
+Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select name, outcome
+  from pgq_sql.declare_schedules(
+    'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- digest | created
+$comment$;
 
 create or replace function deliver_outbox(
   queue text,
@@ -10863,6 +11944,127 @@ begin
 end
 $$;
 
+create or replace function report_schedules(
+  instance text,
+  queues text[],
+  schedules jsonb[] default null,
+  application text default null,
+  prune boolean default false,
+  stopped boolean default false,
+  every interval default '10 seconds'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  silent_at timestamptz;
+  report schedule_report;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('report_schedules');
+  end if;
+  if not coalesce(length(instance) <= 200, false) then
+    raise exception 'instance must have at most 200 characters' using errcode = '22023';
+  elsif stopped is null then
+    raise exception 'stopped must not be null' using errcode = '22023';
+  elsif date_part('epoch', every) not between 1 and 3600 then
+    raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
+  elsif exists (select from unnest(schedules) s where s ->> 'name' is null) then
+    raise exception 'each schedule must be an object with a name' using errcode = '22023';
+  end if;
+  perform _check_queue_list(queues);
+  perform _require_read_committed('report_schedules');
+  silent_at := case when stopped then clock
+    else clock + coalesce(3.5 * _fixed_interval(every), interval '24 hours') end;
+
+  if schedules is null then
+    update schedule_report r set stopped = stopped, silent_at = silent_at
+    where r.instance = instance collate "C"
+    returning r.* into report;
+    if not found then
+      return false;
+    end if;
+  else
+    delete from schedule_report r
+    where r.instance = any (array(
+      select o.instance from schedule_report o
+      where o.silent_at < clock - interval '1 hour'
+      limit 1000
+      for update skip locked));
+    insert into schedule_report as r
+    select instance, application, queues,
+      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
+      stopped, clock, silent_at
+    from unnest(schedules) s
+    on conflict on constraint schedule_report_pkey do update
+    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
+      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    returning r.* into report;
+  end if;
+
+  -- While the last declarer is live and has this worker's definition, there is nothing to decide.
+  perform _resolve_schedule(d.schedule)
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  left join schedule_report last on last.instance = d.instance and last.silent_at > clock
+  where case when report.schedules ? d.schedule
+    then last.instance is null or schedules is not null or d.dormant_since is not null
+      or decode(report.schedules ->> d.schedule, 'base64') is distinct from d.digest
+      or s.due_at > s.tick_at and s.last_error is null
+    -- The test of the service spares the lock on the schedules of services without workers.
+    when last.instance is null and d.instance is not null and d.dormant_since is null
+    then _service_runs(d, clock) end;
+  return true;
+end
+$$;
+
+comment on function report_schedules is $comment$
+Records which schedules a worker declares. They fire while it is live.
+
+Call it after `declare_schedules`, then at the interval `every`, and with `stopped => true` at exit.
+Returns false if `schedules` is null and the instance is unknown; call it again with the list. A
+worker is live until it stops or has missed three reports.
+
+Among the live workers of a service, the definition that `declare_schedules` first saw last applies.
+One that returns before any tick has fired resumes where it stopped. If it cannot be applied, the
+schedule does not fire, and its `last_error` has the reason. A definition that was never declared
+changes nothing. Ten unused definitions are remembered for each schedule.
+
+Two workers belong to one service if they have the same `application`. If either has none, they must
+share a queue. Another service's definition waits while the schedule's service has a live worker
+that declares it. The named application that had the schedule first takes it back.
+
+If no live worker declares the schedule, it has at most one job that has not started. It becomes
+dormant when its service has a live worker. Without a name, that is any worker of the schedule's
+queue, or of the last declarer's queues if that did not serve it. A dormant schedule enqueues no
+jobs until it is declared again. In both cases, `misfire` applies to the ticks that were held back.
+
+Arguments:
+  instance: Identifies one run of the worker, as in `report_worker`.
+  queues: The queue names and patterns that the worker serves.
+  schedules: The worker's schedules, exactly as in `declare_schedules`. Null keeps the list, the
+    queues and the application of the previous call.
+  application: The name that the worker passes to `declare_schedules`, or null.
+  prune: Ignored.
+  stopped: True in the worker's last call.
+  every: The interval between calls, from 1 second to 1 hour. With null, the worker counts as live
+    for a day, or until it reports its stop.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_schedules(
+    'worker-1', array['emails'],
+    array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- t
+$comment$;
+
 create or replace function reprioritize(job_id bigint, priority integer)
 returns text
 language plpgsql
@@ -10990,6 +12192,74 @@ begin
   return query
   select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids),
     unnest(_settle_failures(job_ids, tokens, errors, delays, is_final => false));
+end
+$$;
+
+create or replace function schedule(
+  name text,
+  queue text,
+  cron text default null,
+  every interval default null,
+  payload jsonb default '{}',
+  timezone text default null,
+  misfire text default null,
+  misfire_window interval default null,
+  overlap text default null,
+  priority integer default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  headers jsonb default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  given schedule;
+  checked record;
+begin
+  perform _check_caller('schedule');
+  given.name := name;
+  given.queue := queue;
+  given.cron := cron;
+  given.every := every;
+  given.payload := payload;
+  given.timezone := timezone;
+  given.misfire := misfire;
+  given.misfire_window := misfire_window;
+  given.overlap := overlap;
+  given.priority := priority;
+  given.max_attempts := max_attempts;
+  given.visibility_timeout := visibility_timeout;
+  given.expires_in := expires_in;
+  given.retry_backoff := retry_backoff;
+  given.retry_factor := retry_factor;
+  given.retry_delay := retry_delay;
+  given.retry_max_delay := retry_max_delay;
+  given.retry_jitter := retry_jitter;
+  given.group_key := group_key;
+  given.dedup_key := dedup_key;
+  given.headers := headers;
+  checked := _checked_schedule(given, options);
+
+  -- Even after an identical call, the schedule no longer depends on workers.
+  delete from declared_schedule d where d.schedule = name collate "C";
+  if found then
+    perform _release_ticks(name);
+  end if;
+  return _store_schedule(checked.given, checked.options, null);
 end
 $$;
 
@@ -11394,6 +12664,106 @@ Example:
   -- {acked,claimed} | {1,2}
 $comment$;
 
+create or replace function sweep(n integer default 1000)
+returns table (task text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  selected record;
+  parking_stopped_in bigint;
+  swept record;
+  expired bigint;
+  repaired bigint;
+  fired record;
+  history bigint;
+  budget_spent boolean;
+  side_rows_left boolean;
+  queues_left boolean;
+  unfinished boolean;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep');
+  end if;
+  perform _begin_sweep('sweep', n);
+  perform _record_sweep();
+
+  selected := _select_queues_to_sweep(n);
+  -- Parking comes first, so that claims can still do the other tasks while it runs.
+  parking_stopped_in := _park_backlogs(selected.ids, n);
+  swept := _sweep_queues(selected.ids, n);
+  -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  -- This covers the tasks above. Those below report their own remaining work.
+  budget_spent := _budget_is_spent();
+
+  side_rows_left := _sweep_side_rows(n);
+  repaired := _repair_job_links(selected.ids, n);
+  perform _sample_queues();
+  perform _expire_dormant_schedules(n);
+  fired := _fire_due_schedules(n);
+  -- History comes last, because its readers wait from a truncation until the transaction ends.
+  history := _sweep_history();
+
+  queues_left := _advance_sweep_cursor(selected.ids, selected.ends_pass, selected.earlier_work_left,
+    coalesce(swept.first_at_limit, parking_stopped_in));
+  -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
+  unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
+    or (_budget_left('history')).bytes <= 0;
+  if unfinished then
+    -- reserve_sweep then gives the next turn at once.
+    perform _record_sweep(unfinished => true);
+  end if;
+
+  return query values
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
+    ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
+  -- The count is n, so that a caller can also repeat while any count reaches n.
+  return query select 'unfinished', n::bigint where unfinished and n > 0;
+end
+$$;
+
+create or replace function unschedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  perform _check_caller('unschedule');
+  perform _check_not_null('name', name);
+  return _delete_schedule(name);
+end
+$$;
+
+comment on function unschedule is $comment$
+Deletes a schedule.
+
+Existing jobs are not affected. Returns false if there was no such schedule. A declared schedule
+returns when a worker that declares it starts.
+
+Arguments:
+  name: The name of the schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.unschedule('digest');
+  -- t
+$comment$;
+
+comment on table declared_schedule is
+  'State of declared schedules. Written by declare_schedules and report_schedules.';
+
 comment on table limit_pause is 'Pauses of named limits. Written by pause_limits.';
 
 comment on table limit_usage is
@@ -11404,7 +12774,26 @@ comment on table named_limit is 'Named limits. Written by create_limit, set_limi
 comment on table parked_rank is
   'Hints for the order of the parked jobs of tenants. Written by _record_parked_ranks.';
 
+comment on table schedule_definition is 'Definitions of schedules. Inserted by declare_schedules.';
+
 comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
+
+comment on column declared_schedule.application is
+  'The application of that worker or script, or null if it has no name.';
+
+comment on column declared_schedule.declared_at is 'When its definition was last applied.';
+
+comment on column declared_schedule.digest is 'Hash of the definition that applies.';
+
+comment on column declared_schedule.first_application is
+  'The first named application that had the schedule since it was last dormant, or null.';
+
+comment on column declared_schedule.instance is
+  'The last worker that declared it. Null for the schedule of a script, which always fires.';
+
+comment on column declared_schedule.queues is 'The queues that this worker served, or null.';
+
+comment on column declared_schedule.restart_until is 'Only the calls of release 0013 use this.';
 
 create or replace view done_jobs as
 select
@@ -11433,6 +12822,12 @@ select
 from done_job d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
+
+comment on column dormant_schedules.dormant_since is
+  'When the schedule became dormant. A sweep deletes it 30 days later, unless it is paused.';
+
+comment on view dormant_schedules is
+  'The schedules that enqueue no jobs because their service has run without declaring them.';
 
 comment on column failure_hook.sweep_at is 'When _sweep_side_rows next checks the row.';
 
@@ -11528,6 +12923,33 @@ comment on column parked_rank.sweep_at is 'When a sweep next checks whether the 
 
 comment on column retry_state.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
+comment on column schedule.due_at is
+  'When to process tick_at. It is later if the tick failed or is held, and infinity if dormant.';
+
+comment on column schedule_definition.applications is 'The named applications that declared it.';
+
+comment on column schedule_definition.definition is 'The arguments of schedule, as an object.';
+
+comment on column schedule_definition.digest is 'Hash of the definition as it was declared.';
+
+comment on column schedule_definition.last_tick_at is 'The last processed tick at that time.';
+
+comment on column schedule_definition.queues is
+  'The queues in the code that last declared it; null if they were not given.';
+
+comment on column schedule_definition.schedule is 'Name of the schedule.';
+
+comment on column schedule_definition.seen is
+  'Numbers the definitions of one schedule in the order in which they were first declared.';
+
+comment on column schedule_definition.tick_at is
+  'The next tick when another definition last replaced this one, or null.';
+
+comment on column schedule_report.application is 'Name of the application, or null.';
+
+comment on column schedule_report.silent_at is
+  'When the worker stopped or will have missed three reports.';
+
 comment on column step_failure.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
 comment on column throttle.counted_for is
@@ -11537,9 +12959,19 @@ comment on column given_retry_limit.version is null;
 
 comment on function _call_enqueue is null;
 
+comment on function _check_schedule_owner is null;
+
 comment on function _count_sweep_lock is null;
 
 comment on function _debounce_run_at is null;
+
+comment on function _declaration_items is null;
+
+comment on function _declaration_status is null;
+
+comment on function _declare_schedule is null;
+
+comment on function _delete_dormant_schedules is null;
 
 comment on function _drop_legacy_tables is null;
 
@@ -11549,13 +12981,19 @@ comment on function _fail_attempts is null;
 
 comment on function _flag_queue_side_rows is null;
 
+comment on function _forget_old_declarations is null;
+
 comment on function _group_limits_swept_until is null;
 
 comment on function _has_outlasted_children is null;
 
 comment on function _has_retry_formula is null;
 
+comment on function _has_successor is null;
+
 comment on function _import_lines_read is null;
+
+comment on function _is_same_application is null;
 
 comment on function _is_valid_headers is null;
 
@@ -11571,7 +13009,15 @@ comment on function _matching_jobs is null;
 
 comment on function _move_legacy_history is null;
 
+comment on function _new_declaration is null;
+
 comment on function _order_candidates is null;
+
+comment on function _prune_schedule is null;
+
+comment on function _put_list_in_force is null;
+
+comment on function _record_declarer is null;
 
 comment on function _record_failed_unpark is null;
 
@@ -11581,7 +13027,17 @@ comment on function _record_maintenance_failure is null;
 
 comment on function _requeue_swept_jobs is null;
 
+comment on function _restart_period is null;
+
+comment on function _review_schedule is null;
+
+comment on function _revive_schedule is null;
+
+comment on function _rollout_period is null;
+
 comment on function _run_claim_rounds is null;
+
+comment on function _schedule_from_json is null;
 
 comment on function _schedule_retries is null;
 
@@ -11609,6 +13065,8 @@ comment on function _try_lock_in_order is null;
 
 comment on function _unpark_failed_in is null;
 
+comment on function _unreported_declarers is null;
+
 comment on sequence starts_known_from is null;
 
 comment on table done_job_legacy is null;
@@ -11617,9 +13075,19 @@ comment on table given_retry_limit is null;
 
 drop function _call_enqueue;
 
+drop function _check_schedule_owner;
+
 drop function _count_sweep_lock;
 
 drop function _debounce_run_at;
+
+drop function _declaration_items;
+
+drop function _declaration_status;
+
+drop function _declare_schedule;
+
+drop function _delete_dormant_schedules;
 
 drop function _drop_legacy_tables;
 
@@ -11629,13 +13097,19 @@ drop function _fail_attempts;
 
 drop function _flag_queue_side_rows;
 
+drop function _forget_old_declarations;
+
 drop function _group_limits_swept_until;
 
 drop function _has_outlasted_children;
 
 drop function _has_retry_formula;
 
+drop function _has_successor;
+
 drop function _import_lines_read;
+
+drop function _is_same_application;
 
 drop function _is_valid_headers;
 
@@ -11651,7 +13125,15 @@ drop function _matching_jobs;
 
 drop function _move_legacy_history;
 
+drop function _new_declaration;
+
 drop function _order_candidates;
+
+drop function _prune_schedule;
+
+drop function _put_list_in_force;
+
+drop function _record_declarer;
 
 drop function _record_failed_unpark;
 
@@ -11661,7 +13143,17 @@ drop function _record_maintenance_failure;
 
 drop function _requeue_swept_jobs;
 
+drop function _restart_period;
+
+drop function _review_schedule;
+
+drop function _revive_schedule;
+
+drop function _rollout_period;
+
 drop function _run_claim_rounds;
+
+drop function _schedule_from_json;
 
 drop function _schedule_retries;
 
@@ -11688,3 +13180,5 @@ drop function _sweep_step_failures;
 drop function _try_lock_in_order;
 
 drop function _unpark_failed_in;
+
+drop function _unreported_declarers;

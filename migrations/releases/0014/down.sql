@@ -5,7 +5,8 @@ begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_jobs, view}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
-    {lane, comment}, {throttle, comment}}');
+    {lane, comment}, {throttle, comment}, {dormant_schedules, comment},
+    {declared_schedule, exclusive}, {schedule, comment}, {schedule_report, comment}}');
 end $$;
 
 -- These stay empty, because the upgrade to 0013 has converted the rows that depended on them.
@@ -56,7 +57,28 @@ begin
   end if;
 end $$;
 
+-- Release 0013 reads the application and the hash of a declared schedule from schedule_owner.
+do $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  delete from schedule_owner where true;
+  insert into schedule_owner (schedule, application, queues, digest, state, changed_at)
+  select d.schedule, coalesce(d.application, 'worker'),
+    case when d.application is null then coalesce(f.queues, '{}') end,
+    d.digest, 'declared', d.changed_at
+  from declared_schedule d
+  join schedule_definition f on f.schedule = d.schedule and f.digest = d.digest;
+  -- It also keeps the ticks of a dormant schedule only until this time.
+  update declared_schedule d set restart_until = d.dormant_since where true;
+end $$;
+
 -- At the next downgrade.
-drop table if exists named_limit, limit_pause, limit_usage, parked_rank;
+drop table if exists named_limit, limit_pause, limit_usage, parked_rank, schedule_definition;
+alter table if exists declared_schedule
+  drop column if exists digest,
+  drop column if exists application,
+  drop column if exists first_application;
 drop type if exists limit_place;
 alter table throttle drop column if exists counted_for;

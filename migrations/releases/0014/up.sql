@@ -6,10 +6,12 @@ begin
     {done_jobs, view}, {done_job_legacy, access exclusive},
     {given_retry_limit, access exclusive}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
-    {lane, comment}, {throttle, access exclusive}}');
+    {lane, comment}, {throttle, access exclusive}, {dormant_schedules, comment},
+    {declared_schedule, access exclusive}, {schedule, comment}, {schedule_report, exclusive},
+    {schedule_declaration, exclusive}, {schedule_owner, exclusive}, {pruned_pause, exclusive}}');
 end $$;
 
--- A downgrade keeps the new type, tables and column, for the calls that it interrupts.
+-- A downgrade keeps the new type, tables and columns, for the calls that it interrupts.
 do $$
 begin
   if to_regtype('limit_place') is null then
@@ -66,6 +68,23 @@ create index if not exists parked_rank_order on parked_rank (
 create index if not exists parked_rank_sweep on parked_rank (sweep_at);
 alter table parked_rank replica identity full;
 
+create table if not exists schedule_definition (
+  schedule text collate "C" not null,
+  digest bytea not null,
+  definition jsonb not null,
+  seen bigint not null,
+  applications text[] collate "C" not null,
+  queues text[],
+  tick_at timestamptz,
+  last_tick_at timestamptz,
+  primary key (schedule, digest)
+);
+
+alter table declared_schedule
+  add column if not exists digest bytea,
+  add column if not exists application text collate "C",
+  add column if not exists first_application text collate "C";
+
 alter table throttle add column if not exists counted_for interval;
 
 update throttle t
@@ -86,7 +105,8 @@ begin
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
       values ('named_limit', 'queue'::regclass), ('limit_pause', 'queue'),
-        ('limit_usage', 'throttle'), ('parked_rank', 'postponed_job')
+        ('limit_usage', 'throttle'), ('parked_rank', 'postponed_job'),
+        ('schedule_definition', 'schedule')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x
@@ -129,6 +149,57 @@ begin
   select s.queue_id, s.group_key
   from group_setting s
   where s.group_limit > 1 and (select * from _has_parked_jobs(s.queue_id, s.group_key));
+end $$;
+
+-- Each declared schedule gets its current definition, under the hash that its workers report.
+do $$
+declare
+  clock constant timestamptz := _now();
+  names text;
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  delete from schedule_definition where true;
+  delete from declared_schedule d
+  where not exists (
+    select from schedule s
+    join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+    where s.name = d.schedule and s.changed_at = d.changed_at);
+  -- In schedule_owner, null queues identify a named application, but a script can pass both.
+  update declared_schedule d
+  set digest = o.digest,
+    application = case when o.queues is null or o.queues <> '{}' and d.instance is null
+      then o.application end,
+    first_application = case when o.queues is null then o.application end
+  from schedule_owner o where o.schedule = d.schedule;
+  insert into schedule_definition (schedule, digest, definition, seen, applications, queues)
+  select s.name, d.digest,
+    to_jsonb(s) - _schedule_state_columns() || jsonb_build_object(
+      'options', (select x.options from schedule_option x where x.schedule = s.name)),
+    1, array_remove(array[d.application], null), nullif(o.queues, '{}')
+  from declared_schedule d
+  join schedule s on s.name = d.schedule
+  join schedule_owner o on o.schedule = d.schedule;
+
+  -- Release 0013 would have skipped these ticks, which now count as missed ones.
+  update schedule s set tick_at = _next_tick(s.times, s.every, s.timezone, clock),
+    due_at = 'infinity'
+  from declared_schedule d
+  where d.schedule = s.name and d.restart_until <= clock and s.tick_at < clock;
+  update schedule_report r set silent_at = clock + interval '24 hours'
+  where r.silent_at = 'infinity';
+
+  with ended as (delete from pruned_pause where true returning schedule)
+  select string_agg(e.schedule, '", "' order by e.schedule) into names from ended e;
+  if names is not null then
+    perform set_config('pgq_install.warnings', array_append(
+      current_setting('pgq_install.warnings')::text[],
+      format('these schedules were paused when they were pruned: "%s". If they are declared again, '
+        'they are no longer paused', names))::text, true);
+  end if;
+  delete from schedule_owner where true;
+  delete from schedule_declaration where true;
 end $$;
 
 -- CASCADE would also drop an application's views of these tables.

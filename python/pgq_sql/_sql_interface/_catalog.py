@@ -590,7 +590,7 @@ FLUSHED_TABLES = [
     "limit_usage", "link", "moved_jobs", "operator_action", "parked_rank", "passed_over",
     "passed_producer", "postponed_job", "pruned_pause", "queue_minute", "queue_pause",
     "replacement", "retry_state", "run_limit", "schedule", "schedule_declaration",
-    "schedule_option", "schedule_owner", "schedule_report", "step_failure", "stopped_attempt",
-    "stopping_lease", "suspect", "task_minute", "throttle", "worker_report",
+    "schedule_definition", "schedule_option", "schedule_owner", "schedule_report", "step_failure",
+    "stopped_attempt", "stopping_lease", "suspect", "task_minute", "throttle", "worker_report",
 ]
 """The tables that the Django command `flush` empties."""

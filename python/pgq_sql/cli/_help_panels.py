@@ -20,7 +20,7 @@ PANELS = {
         --max-backlog""",
     "Groups": "--group-limit --group-rate-limit --group-rate-interval --group-order --dead-group",
     "Child processes": "--processes --max-jobs-per-process --max-memory-per-process",
-    "Schedules": "--schedules --prune-schedules --force-schedules",
+    "Schedules": "--schedules",
     "Monitoring": """--worker --health-port --health-host --metrics-port --metrics-host
         --queue-metrics""",
     "Tuning": """--max-abandoned --prefetch --poll-interval --renew-interval --report-interval

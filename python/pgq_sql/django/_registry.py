@@ -44,7 +44,7 @@ class DjangoTasks(Tasks):
     _commit_with_result = "the decorator pgq_sql.django.atomic_ack"
 
     def __init__(self) -> None:
-        super().__init__(client, async_client, application="django")
+        super().__init__(client, async_client)
         self._middleware = (_admins.reporting_failures,)
         self._reported: set[str] = set()
         # The clients have the default codec. Asking them would read the settings in `prepare`.
@@ -60,6 +60,9 @@ class DjangoTasks(Tasks):
         if apps.ready:
             discover()
             import_views()
+
+    def _get_application(self) -> str | None:
+        return _settings.current().application
 
     def _migrate_command(self) -> str:
         return _settings.migrate_command()

@@ -29,6 +29,7 @@ class Settings:
 
     database: str = DEFAULT_DB_ALIAS
     schema: str = "pgq_sql"
+    application: str | None = None
     queues: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     limits: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     task_modules: Sequence[str] | None = None

@@ -48,8 +48,6 @@ class WorkerOptions(TypedDict, total=False):
     report_interval: timedelta | None
     sweep_interval: timedelta | None
     create_queues: bool
-    prune_schedules: bool
-    force_schedules: bool
     announce_stop: bool
 
 

@@ -119,8 +119,9 @@ class Tasks(_Registry[S]):
     If it raises an exception, nothing is enqueued, so it must work outside a request. A tree uses
     the function of its root. Schedules and the client's methods do not use it.
 
-    `application` names the owner of the schedules. A worker refuses to start if it would change a
-    schedule of another named application.
+    `application` names the service that the schedules belong to. They become dormant when a worker
+    with that name runs without them. A worker refuses to start if a live worker of another named
+    application had one of its schedules first, and declares it differently.
 
     `lifespan` is a function that returns a sync or async context manager, whose value `state`
     returns. If it requires an argument, it receives this object. Each process that runs tasks
@@ -525,6 +526,9 @@ class Tasks(_Registry[S]):
             f" start a worker, or call Tasks.create_queues(). {SERVE_HINT}"
         )
 
+    def _get_application(self) -> str | None:
+        return self._application
+
     def _migrate_command(self) -> str:
         """Return the command that creates and updates the declared queues."""
         return f"pgq migrate {self._reference}"
@@ -549,10 +553,8 @@ class Tasks(_Registry[S]):
         from ..worker._internal import TaskDeclarations
         from ._queue_options import apply_consumers
 
-        named = self._application is not None
         tasks = TaskDeclarations(
-            self._module if self._application is None else self._application,
-            None if named else self.queues,
+            self._get_application(),
             list(self._schedules),
             self._declared_settings(),
             has_chosen_queues=queues is not None,

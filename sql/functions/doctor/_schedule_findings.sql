@@ -34,78 +34,26 @@ begin
   group by s.queue;
 
   return query
-  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
-    format('application "%s" no longer declares it, but it still exists', o.application),
-    format('This is expected while workers of the earlier release run. If it remains and was '
-      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
-  from schedule s
-  -- Equal times mean that no direct call of schedule has changed it since its declaration.
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared'
-    and not exists (select from dormant_schedules d where d.name = s.name);
-
-  return query
   select 'info', 'dormant schedule', format('schedule "%s"', d.name),
-    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('its service has run without declaring it since %s, so it enqueues no jobs',
+      d.dormant_since),
     format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
-      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+      '30 days, unless it is paused. To delete it now, run: select %I.unschedule(%L);',
+      current_schema(), d.name)
   from dormant_schedules d;
 
   return query
-  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
-    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
-    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
-      'rollout. Keep the payload constant.'
-  from schedule_report r
-  cross join lateral jsonb_each_text(r.schedules) e
-  where r.silent_at > clock and isfinite(r.silent_at)
-    and r.first_seen_at <= clock - _rollout_period()
-  group by e.key
-  having count(distinct e.value) > 1;
-
-  -- Only a starting worker declares, so a definition outlasts the last worker that has it.
-  return query
-  select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
-    'the live workers that declare it have another definition than the one in force',
-    'Start one of them with --force-schedules, or call declare_schedules with force => true. '
-      'Keep the payload constant.'
-  from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  join declared_schedule d on d.schedule = s.name
-  join schedule_report r on r.schedules ? s.name
-  where r.silent_at > clock and isfinite(r.silent_at)
-  group by s.name, o.digest, d
-  -- The previous query reports workers that differ from each other.
-  having count(distinct r.schedules ->> s.name) = 1
-    and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
-    and min(r.first_seen_at) <= clock - _rollout_period()
-    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock);
+  select 'warning', 'conflicting schedule', format('schedule "%s"', c.name), c.detail, c.hint
+  from _schedule_conflicts(clock) c;
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
-    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
-      case o.state when 'pruned' then 'pruned' else 'declared' end,
-      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    case o.state
-      -- Deleting a declared schedule would stop its ticks until the next declaration.
-      when 'declared' then 'To restore the declared schedule, restart a worker or call '
-        'declare_schedules.'
-      else format('The application no longer declares the schedule. Unless someone else needs it, '
-        'run: select %I.unschedule(%L);', current_schema(), s.name) end
+    format('live workers declare it, and a direct call of schedule changed it at %s', s.changed_at),
+    'To restore the declared schedule, restart a worker.'
   from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
-  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
-  -- created later is not reported.
-  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
-
-  return query
-  select 'warning', 'refused schedules', format('application "%s"', d.application),
-    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
-      'or call declare_schedules with force.'
-  from schedule_declaration d
-  where d.refused_at > clock - interval '1 day'
-  group by d.application;
+  where case when not exists (
+      select from declared_schedule d where d.schedule = s.name and d.changed_at = s.changed_at)
+    then s.changed_at > (select max(w.first_seen_at) from _schedule_declarers(s.name, clock) w) end;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),

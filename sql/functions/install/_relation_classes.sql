@@ -30,7 +30,7 @@ as $$
         'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
         'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
         'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
-        'operator_action', 'limit_pause']),
+        'operator_action', 'limit_pause', 'schedule_definition']),
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',

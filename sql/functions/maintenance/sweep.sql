@@ -48,13 +48,7 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
-  -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
-  perform _delete_dormant_schedules(array(
-    select s.name
-    from declared_schedule d
-    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-    where d.dormant_since < _now() - interval '30 days'
-    limit n));
+  perform _expire_dormant_schedules(n);
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();

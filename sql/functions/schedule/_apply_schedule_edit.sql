@@ -58,8 +58,7 @@ begin
   if edited.tick_at <> before.tick_at then
     edited.due_at := edited.tick_at;
     edited.last_error := null;
-    perform _notify_of_jobs(q.id, can_start => edited.tick_at <= clock) from queue q
-    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+    perform _notify_of_tick(edited);
   end if;
 
   if edited.name <> before.name then

@@ -2,7 +2,7 @@
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  The pause survives restarts, later calls of schedule, and pruning (see pruned_pause).
+-- Notes:  The pause survives restarts and later calls of schedule.
 create or replace function pause_schedule(name text)
 returns boolean
 language plpgsql

@@ -1,13 +1,7 @@
 -- schedule: creates or replaces a named schedule of recurring jobs.
 --
--- Locks:  its row of declared_schedule, if any; the schedule's row, if it changes; waits for a tick
---         in progress.
--- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
---         40001 above READ COMMITTED if the schedule changed after the snapshot.
--- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call
---         leaves the schedule's row alone, so every deployment can repeat it.
---         If the timing is unchanged, the next tick is kept, even if overdue.
---         The row is updated in place, so that a statement that waits for it finds it afterwards.
+-- Locks:  its row of declared_schedule, if any; as _store_schedule and _release_ticks.
+-- Raises: as _checked_schedule and _store_schedule.
 create or replace function schedule(
   name text,
   queue text,
@@ -40,124 +34,39 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  target constant queue := _find_queue(queue);
-  clock constant timestamptz := _now();
-  before schedule;
-  updated schedule;
+  given schedule;
+  checked record;
 begin
   perform _check_caller('schedule');
-  perform _check_schedule(name, misfire, misfire_window, overlap);
-  perform _check_times(cron, every, timezone);
-  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter);
-  if options ->> 'retry_for' is not null then
-    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter
-    from _retry_settings(options, coalesce(expires_in, target.expires_in),
-      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    options := options - 'retry_for';
-  end if;
-  perform _check_job(
-    target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
-  perform _check_group(group_key);
-  perform _check_dedup(dedup_key, null, null, null, timed => false);
-  if target.policy <> 'standard' then
-    perform _apply_policy(target, null, null, dedup_key, group_key);
-  end if;
-  perform _apply_job_options(target, options);
-  if jsonb_strip_nulls(options) ?| '{external_id,dedup_aligned,dedup_offset}' then
-    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
-      using errcode = '22023';
-  end if;
-  options := nullif(jsonb_strip_nulls(options), '{}');
+  given.name := name;
+  given.queue := queue;
+  given.cron := cron;
+  given.every := every;
+  given.payload := payload;
+  given.timezone := timezone;
+  given.misfire := misfire;
+  given.misfire_window := misfire_window;
+  given.overlap := overlap;
+  given.priority := priority;
+  given.max_attempts := max_attempts;
+  given.visibility_timeout := visibility_timeout;
+  given.expires_in := expires_in;
+  given.retry_backoff := retry_backoff;
+  given.retry_factor := retry_factor;
+  given.retry_delay := retry_delay;
+  given.retry_max_delay := retry_max_delay;
+  given.retry_jitter := retry_jitter;
+  given.group_key := group_key;
+  given.dedup_key := dedup_key;
+  given.headers := headers;
+  checked := _checked_schedule(given, options);
 
-  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
-  perform _revive_schedule(name);
+  -- Even after an identical call, the schedule no longer depends on workers.
   delete from declared_schedule d where d.schedule = name collate "C";
-
-  select * into before from schedule s where s.name = schedule.name collate "C";
-  if before.every is distinct from _fixed_interval(every) then
-    perform _check_period('every', every);
-  elsif _has_months(every) then
-    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
-    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar', name
-      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  if found then
+    perform _release_ticks(name);
   end if;
-  updated := before;
-  updated.name := name;
-  updated.queue := queue;
-  updated.cron := cron;
-  updated.times := _parse_cron(cron);
-  updated.every := _fixed_interval(every);
-  updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
-  updated.misfire := coalesce(misfire, 'one');
-  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
-  updated.overlap := coalesce(overlap, 'allow');
-  updated.priority := coalesce(priority, 0);
-  updated.max_attempts := max_attempts;
-  updated.visibility_timeout := _fixed_interval(visibility_timeout);
-  updated.expires_in := _fixed_interval(expires_in);
-  updated.retry_backoff := retry_backoff;
-  updated.retry_factor := retry_factor;
-  updated.retry_delay := _fixed_interval(retry_delay);
-  updated.retry_max_delay := _fixed_interval(retry_max_delay);
-  updated.retry_jitter := retry_jitter;
-  updated.group_key := group_key;
-  updated.dedup_key := dedup_key;
-  updated.headers := headers;
-  updated.payload := payload;
-  if updated is not distinct from before and options is not distinct from (
-    select o.options from schedule_option o where o.schedule = updated.name)
-    and not _is_paused_by_import(before)
-  then
-    return false;
-  end if;
-  perform _check_schedule_runs(updated, clock);
-
-  loop
-    select * into before from schedule s where s.name = schedule.name collate "C" for update;
-    delete from pruned_pause p where p.schedule = updated.name;
-    if found and before.name is null then
-      raise warning 'schedule "%" is paused, as it was when it was pruned', name
-        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
-      before.paused := true;
-      before.tick_at := 'infinity';
-    end if;
-    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
-    updated.last_run_at := before.last_run_at;
-    updated.last_job_id := before.last_job_id;
-    updated.last_skip_at := before.last_skip_at;
-    updated.tick_at := case
-      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
-      when updated.paused
-        or (before.cron, before.times, before.every, before.timezone)
-          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
-        then before.tick_at
-      else _tick_after_change(before, updated, clock)
-    end;
-    updated.due_at := updated.tick_at;
-    updated.last_error := null;
-    updated.changed_at := clock;
-    if before.name is null then
-      insert into schedule values (updated.*) on conflict do nothing;
-    else
-      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
-      update schedule s set tick_at = '-infinity' where s.name = updated.name;
-      update schedule s
-      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
-        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
-        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
-      where s.name = updated.name;
-    end if;
-    exit when found;
-  end loop;
-  delete from schedule_option o where o.schedule = updated.name;
-  insert into schedule_option select name, options where options is not null;
-  if updated.tick_at < clock + interval '1 minute' then
-    perform _notify_of_jobs(target.id, can_start => updated.tick_at <= clock);
-  end if;
-  return true;
+  return _store_schedule(checked.given, checked.options, null);
 end
 $$;
 

@@ -1,4 +1,4 @@
--- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
+-- _export_schedules: returns the schedules of queues, with their options and definitions.
 --
 -- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
 --         next tick.
@@ -15,15 +15,9 @@ begin
   return jsonb_build_object(
     'schedule', array(select s::text from schedule s where s.name = any (names)),
     'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
-    'schedule_owner', array(
-      select o::text from schedule_owner o
-      where o.schedule = any (names)
-        or o.state = 'pruned' and o.queues && queues
-          and not exists (select from schedule s where s.name = o.schedule)),
     'declared_schedule', array(
       select d::text from declared_schedule d where d.schedule = any (names)),
-    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
-    'schedule_declaration', array(
-      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+    'schedule_definition', array(
+      select f::text from schedule_definition f where f.schedule = any (names)));
 end
 $$;

@@ -27,27 +27,10 @@ begin
   delete from schedule_option o where o.schedule = any (names);
   insert into schedule_option
   select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
-  -- This shard may remember a pruned schedule of the same name.
-  delete from schedule_owner o where o.schedule = any (names);
-  insert into schedule_owner
-  select o.*
-  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
-    unnest(array[r::schedule_owner]) o
-  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
-  on conflict do nothing;
-  delete from pruned_pause p where p.schedule = any (names);
-  insert into pruned_pause
-  select p.*
-  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
-  where not exists (select from schedule s where s.name = p.schedule)
-  on conflict do nothing;
-  -- A list that either shard has seen replaced must remain an older list.
-  insert into schedule_declaration as d
-  select (r::schedule_declaration).*
-  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
-  on conflict (application, digest) do update
-  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
-  where d.replaced_at is null;
+  delete from schedule_definition f where f.schedule = any (names);
+  insert into schedule_definition
+  select (r::schedule_definition).*
+  from jsonb_array_elements_text(exported -> 'schedule_definition') r;
   -- A schedule that skips overlapping ticks needs the new id of its last job.
   update schedule s
   set last_job_id = (

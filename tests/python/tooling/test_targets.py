@@ -14,7 +14,7 @@ QUICK = "pytest.mark.quick"
 
 
 def test_no_two_test_files_have_one_name():
-    """pytest cannot collect both in one run, and the stages of CI each collect only a part."""
+    """Pytest cannot collect both in one run, and the stages of CI each collect only a part."""
     names = Counter(path.name for path in (ROOT / "tests/python").glob("*/test_*.py"))
     assert [name for name, count in names.items() if count > 1] == []
 

@@ -54,6 +54,7 @@ INLINED = [
     "_group_cursors",
     "_is_tenant",
     "_first_parked",
+    "_schedule_declarers",
     "_recent_starts",
     "_last_excess_start",
     "_rate_limited_until",

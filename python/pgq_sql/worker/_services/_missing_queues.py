@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Collection
-from dataclasses import replace
 from functools import partial
 
 from ...client._new_queues import QueueSettings, declared_limit_names
 from ...errors import NotAllowed
 from .._core._access import DatabaseAccess
 from .._core._exchange import UNAVAILABLE
-from .._options import Options
+from .._options import Options, Schedule
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import one_line
@@ -23,7 +21,7 @@ from ._new_queues import (
     queues_of_tasks,
     without_existing,
 )
-from ._schedules import declare_schedules
+from ._schedules import DeclaredSchedules
 
 # `set_shard` limits the job ids to a range below 2^53.
 _IS_SHARD = """\
@@ -89,36 +87,32 @@ class MissingQueues:
         else:
             self.queues = skipped
 
-    def declarable(self) -> Options:
-        """Return the worker's options without the schedules that wait for a queue."""
-        options = self._options
-        ready = [
+    def declarable(self) -> list[Schedule]:
+        """Return the worker's schedules, except those that wait for a queue."""
+        return [
             one
-            for one in options.schedules
+            for one in self._options.schedules
             if self.queues.keys().isdisjoint(queues_of_schedule(one))
         ]
-        if len(ready) == len(options.schedules):
-            return options
-        return replace(options, schedules=tuple(ready))
 
-    def declare_later(self, served: Collection[str]) -> None:
+    def declare_later(self, schedules: DeclaredSchedules) -> None:
         """Declare each waiting schedule once its queues exist. Claims find a queue themselves."""
-        if self.declarable() is not self._options:
-            run = partial(self._wait, served)
+        if (declared := len(self.declarable())) < len(self._options.schedules):
+            run = partial(self._wait, schedules, declared)
             new_thread(run, "pgq-missing-queues", self._access.watchdog.fail).start()
 
     def close(self) -> None:
         """Stop waiting."""
         self._closed.set()
 
-    def _wait(self, served: Collection[str]) -> None:
-        declared, pause = self.declarable(), self._options.poll_interval.total_seconds()
-        while declared is not self._options and not self._closed.wait(pause):
+    def _wait(self, schedules: DeclaredSchedules, declared: int) -> None:
+        pause = self._options.poll_interval.total_seconds()
+        while declared < len(self._options.schedules) and not self._closed.wait(pause):
             try:
                 self.queues = without_existing(self._access, self.queues)
-                if len((ready := self.declarable()).schedules) > len(declared.schedules):
-                    declare_schedules(self._access, served, ready)
-                    declared = ready
+                if len(ready := self.declarable()) > declared:
+                    schedules.declare(ready)
+                    declared = len(ready)
             except UNAVAILABLE as error:  # the main loop reports the outage
                 log.debug("cannot declare the waiting schedules: %s", one_line(error))
             except Exception:

@@ -1,0 +1,70 @@
+-- _declare_definition: stores one definition of a list, applies it unless live workers declare
+-- another, and returns the outcome. The application is null if it has no name.
+--
+-- Locks:  the row of declared_schedule; as _apply_definition. The caller has locked the table
+--         schedule_definition.
+-- Raises: as _checked_definition; JQ004 if another named application declares it differently.
+create or replace function _declare_definition(definition jsonb, application text, queues text[])
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  name constant text collate "C" := definition ->> 'name';
+  declared declared_schedule;
+  clock timestamptz;
+  stored schedule_definition;
+  rivals record;
+  outcome text;
+begin
+  -- A name that is too long would not fit into an index.
+  perform _check_schedule(name, null, null, null);
+  perform from declared_schedule d where d.schedule = name for update;
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = name;
+  clock := _now();
+  stored := _store_definition(definition, application, queues, clock);
+
+  -- 1. Find the live workers that have another definition.
+  select count(*) > 0 as exist,
+    bool_or(not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.application <> application) as other_application
+  into rivals
+  from _schedule_declarers(name, clock) w
+  where w.seen <> stored.seen;
+  if rivals.other_application is not null
+    and application is distinct from declared.first_application
+  then
+    raise exception 'schedule "%" belongs to application "%"', name, rivals.other_application
+      using errcode = 'JQ004',
+        detail = 'A live worker of that application declares it differently.',
+        hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
+          'application.';
+  end if;
+
+  -- 2. Reports decide between workers, so a script changes nothing that they declare.
+  if rivals.exist and declared.digest <> stored.digest then
+    perform _checked_definition(definition);
+    return case when rivals.conflict then 'conflict' else 'deferred' end;
+  end if;
+
+  -- 3. Otherwise the definition applies. It counts as a script's until a worker reports it.
+  outcome := case
+    when not exists (select from schedule s where s.name = name) then 'created'
+    when declared.schedule is null then 'overwritten'
+    when declared.dormant_since is null and not _is_same_service(
+      application, queues, declared.application, _queues_of_service(declared)) then 'taken over'
+    else 'updated' end;
+  if not _apply_definition(declared, stored) then
+    outcome := 'unchanged';
+  end if;
+  declared.schedule := name;
+  perform _set_declarer(declared, null,
+    case when declared.digest = stored.digest then declared.queues end, application);
+  return case when rivals.conflict then 'conflict' else outcome end;
+end
+$$;
