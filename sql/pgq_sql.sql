@@ -427,7 +427,8 @@ set local pgq_install.added_functions = '{
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_key_held(bigint,text)",
 "_is_letter_link(boolean,text)", "_is_live_declarer(text,timestamp with time zone)",
 "_is_maintained_by_others(bigint)", "_is_moving()",
-"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
+"_is_number_between(jsonb,numeric,numeric,boolean)",
+"_is_of_service(declared_schedule,text,text,text[])", "_is_open_to_public()",
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
 "_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
@@ -625,16 +626,15 @@ set local pgq_install.added_functions = '{
 "_search_history_index(jsonb,integer)", "_search_jobs(jsonb,bigint,integer,bigint,integer)",
 "_search_payload_index(text,jsonb,integer)", "_search_state_index(jsonb,integer)",
 "_seconds(double precision)", "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)",
-"_service_runs(declared_schedule,timestamp with time zone)", "_set_advice_state(jsonb)",
-"_set_budget(jsonb)", "_set_declarer(declared_schedule,text,text[],text)",
-"_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
-"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
-"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
-"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
-"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
-"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
-"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_setting_hint(text)",
-"_setting_name(text)",
+"_set_advice_state(jsonb)", "_set_budget(jsonb)",
+"_set_declarer(declared_schedule,text,text[],text)", "_set_deferred_link_flags(bigint[])",
+"_set_deferred_maintenance(boolean)", "_set_import_lines_read(bigint)",
+"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
+"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
+"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
+"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
+"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
+"_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_crashes(bigint[],bigint[],text[],interval[])",
 "_settle_failures(bigint[],bigint[],text[],interval[],boolean)",
@@ -2657,7 +2657,8 @@ create table schedule_report (
   schedules jsonb not null,
   stopped boolean not null,
   first_seen_at timestamptz not null,
-  silent_at timestamptz not null
+  silent_at timestamptz not null,
+  list_digest bytea
 ) with (fillfactor = 50);
 
 comment on table schedule_report is 'Written and pruned by report_schedules.';
@@ -2669,6 +2670,8 @@ comment on column schedule_report.stopped is 'Whether the last report was the fi
 comment on column schedule_report.first_seen_at is 'Time of the first report.';
 comment on column schedule_report.silent_at is
   'When the worker stopped or will have missed three reports.';
+comment on column schedule_report.list_digest is
+  'Hash of schedules, or null if release 0013 inserted the row.';
 
 -- schedule_definition: the definitions that were declared for each schedule.
 --
@@ -4952,6 +4955,7 @@ begin
     '_is_live_declarer(text,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
+    '_is_of_service(declared_schedule,text,text,text[])',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
@@ -5069,7 +5073,6 @@ begin
     '_schedule_state_columns()',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
-    '_service_runs(declared_schedule,timestamp with time zone)',
     '_set_advice_state(jsonb)',
     '_set_declarer(declared_schedule,text,text[],text)',
     '_set_write_limit(bigint)',
@@ -26750,7 +26753,7 @@ comment on function _notify_of_tick is 'Private: notifies the idle consumers of 
 
 -- _release_ticks: makes the ticks due that a schedule has held back for lack of a worker.
 --
--- Locks:  the schedule's row, if it changes.
+-- Locks:  the schedule's row; waits for a tick in progress.
 create or replace function _release_ticks(schedule_name text)
 returns void
 language plpgsql
@@ -26761,6 +26764,8 @@ declare
   clock constant timestamptz := _now();
   released schedule;
 begin
+  -- A concurrent sweep may be holding the ticks back, which the update alone would not see.
+  perform from schedule s where s.name = schedule_name collate "C" for update;
   -- The error of a due tick stays until that tick fires. Any other is that of _resolve_schedule.
   update schedule s
   set due_at = s.tick_at, last_error = case when s.tick_at <= clock then s.last_error end
@@ -36417,12 +36422,16 @@ declare
   declared declared_schedule;
   clock timestamptz;
   stored schedule_definition;
-  rivals record;
+  workers record;
   outcome text;
 begin
   -- A name that is too long would not fit into an index.
   perform _check_schedule(name, null, null, null);
   perform from declared_schedule d where d.schedule = name for update;
+  if not found then
+    -- As in _delete_schedule, a lock on the schedule must precede those on its definitions.
+    perform from schedule s where s.name = name for update;
+  end if;
   select d.* into declared
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
@@ -36430,17 +36439,18 @@ begin
   clock := _now();
   stored := _store_definition(definition, application, queues, clock);
 
-  -- 1. Find the live workers that have another definition.
-  select count(*) > 0 as exist,
-    bool_or(not _is_same_service(application, queues, w.application, w.queues)) as conflict,
-    min(w.application) filter (where w.application <> application) as other_application
-  into rivals
-  from _schedule_declarers(name, clock) w
-  where w.seen <> stored.seen;
-  if rivals.other_application is not null
+  -- 1. Compare it with the definitions of the live workers.
+  select bool_or(w.seen = stored.seen) as agree, bool_or(w.seen <> stored.seen) as differ,
+    bool_or(w.seen <> stored.seen
+      and not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.seen <> stored.seen and w.application <> application)
+      as other_application
+  into workers
+  from _schedule_declarers(name, clock) w;
+  if workers.other_application is not null
     and application is distinct from declared.first_application
   then
-    raise exception 'schedule "%" belongs to application "%"', name, rivals.other_application
+    raise exception 'schedule "%" belongs to application "%"', name, workers.other_application
       using errcode = 'JQ004',
         detail = 'A live worker of that application declares it differently.',
         hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
@@ -36448,12 +36458,12 @@ begin
   end if;
 
   -- 2. Reports decide between workers, so a script changes nothing that they declare.
-  if rivals.exist and declared.digest <> stored.digest then
+  if workers.differ and declared.digest <> stored.digest then
     perform _checked_definition(definition);
-    return case when rivals.conflict then 'conflict' else 'deferred' end;
+    return case when workers.conflict then 'conflict' else 'deferred' end;
   end if;
 
-  -- 3. Otherwise the definition applies. It counts as a script's until a worker reports it.
+  -- 3. Otherwise the definition applies.
   outcome := case
     when not exists (select from schedule s where s.name = name) then 'created'
     when declared.schedule is null then 'overwritten'
@@ -36463,14 +36473,45 @@ begin
   if not _apply_definition(declared, stored) then
     outcome := 'unchanged';
   end if;
-  declared.schedule := name;
-  perform _set_declarer(declared, null,
-    case when declared.digest = stored.digest then declared.queues end, application);
-  return case when rivals.conflict then 'conflict' else outcome end;
+  -- Unless live workers declare it, it counts as a script's until a worker reports it.
+  if workers.agree is not true then
+    declared.schedule := name;
+    perform _set_declarer(declared, null,
+      case when declared.digest = stored.digest then declared.queues end, application);
+  end if;
+  return case when workers.conflict then 'conflict' else outcome end;
 end
 $$;
 
 comment on function _declare_definition is 'Private: stores one definition of a list, applies it unless live workers declare another, and returns the outcome. The application is null if it has no name.';
+
+-- _is_of_service: returns whether a worker belongs to the service that last declared a schedule,
+-- whose queue is `target`.
+--
+-- Notes:  Without a name, that is any worker of that queue. If the last declarer did not serve the
+--         queue, it belongs to another service, so the declarer's own queues count.
+create or replace function _is_of_service(
+  declared declared_schedule,
+  target text,
+  application text,
+  served text[]
+)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if declared.application is not null then
+    return declared.application is not distinct from application collate "C";
+  elsif _serves_queue(declared.queues, target) then
+    return _serves_queue(served, target);
+  end if;
+  return exists (select from unnest(declared.queues) q where _serves_queue(served, q));
+end
+$$;
+
+comment on function _is_of_service is 'Private: returns whether a worker belongs to the service that last declared a schedule, whose queue is `target`.';
 
 -- _is_same_service: returns whether two declarers of a schedule belong to one service. Their names
 -- decide if both have one, and otherwise whether they share a queue. Null queues are unknown.
@@ -36516,7 +36557,7 @@ begin
   where d.schedule = schedule_name collate "C" and not s.paused
     and (d.instance is null or d.dormant_since is not null)
     and not exists (select from _schedule_declarers(schedule_name, clock))
-  for update of d, s;
+  for update;
   if not found then
     return false;
   end if;
@@ -36591,7 +36632,10 @@ begin
   if not found then
     update declared_schedule d set dormant_since = clock
     where d.schedule = declared.schedule and d.instance is not null and d.dormant_since is null
-      and _service_runs(declared, clock);
+      and exists (
+        select from schedule s, schedule_report r
+        where s.name = declared.schedule and r.silent_at > clock
+          and _is_of_service(declared, s.queue, r.application, r.queues));
     return;
   end if;
 
@@ -36618,56 +36662,6 @@ end
 $$;
 
 comment on function _resolve_schedule is 'Private: gives a declared schedule the definition of its live workers. Without any, it makes the schedule dormant if its service runs.';
-
--- _schedule_declarers: returns the live workers that declare a schedule.
---
--- Notes:  `seen` is null if the worker's definition is not stored. `application` is null if the
---         definition was declared without that name. `served` has the queues that the worker
---         serves, and `queues` also those of its code.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _schedule_declarers(name text, clock timestamptz)
-returns table (
-  instance text, digest bytea, seen bigint, application text, served text[], queues text[],
-  first_seen_at timestamptz, silent_at timestamptz
-)
-language sql
-stable
-as $$
-  select r.instance, decode(r.schedules ->> name, 'base64'), f.seen,
-    case when r.application = any (f.applications) then r.application end,
-    r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
-  from schedule_report r
-  left join schedule_definition f
-    on f.schedule = name collate "C" and f.digest = decode(r.schedules ->> name, 'base64')
-  where r.silent_at > clock and r.schedules ? name
-$$;
-
-comment on function _schedule_declarers is 'Private: returns the live workers that declare a schedule.';
-
--- _service_runs: returns whether the service that last declared a schedule has a live worker.
---
--- Notes:  Without a name, that is any worker of the schedule's queue. If the last declarer did not
---         serve that queue, it belongs to another service, so the declarer's own queues count.
-create or replace function _service_runs(declared declared_schedule, clock timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  target constant text := (select s.queue from schedule s where s.name = declared.schedule);
-  own_queues constant text[] :=
-    case when _serves_queue(declared.queues, target) then array[target] else declared.queues end;
-begin
-  return exists (
-    select from schedule_report r
-    where r.silent_at > clock
-      and case when declared.application is not null then r.application = declared.application
-        else exists (select from unnest(own_queues) q where _serves_queue(r.queues, q)) end);
-end
-$$;
-
-comment on function _service_runs is 'Private: returns whether the service that last declared a schedule has a live worker.';
 
 -- _set_declarer: records who declares a schedule, and lets it fire. A script has no instance.
 --
@@ -36788,6 +36782,7 @@ begin
     raise exception 'each schedule must be an object with a name of its own'
       using errcode = '22023';
   end if;
+  perform _check_queue_list(coalesce(queues, '{}'));
 
   -- A new name has no row to lock. This mode does not block the writes of reports.
   lock table schedule_definition in share update exclusive mode;
@@ -36882,6 +36877,7 @@ declare
   clock constant timestamptz := _now();
   silent_at timestamptz;
   report schedule_report;
+  listed jsonb;
 begin
   if _is_open_to_public() then
     perform _check_caller('report_schedules');
@@ -36907,6 +36903,8 @@ begin
     if not found then
       return false;
     end if;
+    -- The operator loads a large list, which each lookup would otherwise read from the table.
+    listed := report.schedules || '{}';
   else
     delete from schedule_report r
     where r.instance = any (array(
@@ -36914,14 +36912,15 @@ begin
       where o.silent_at < clock - interval '1 hour'
       limit 1000
       for update skip locked));
+    select coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}')
+    into listed
+    from unnest(schedules) s;
     insert into schedule_report as r
-    select instance, application, queues,
-      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
-      stopped, clock, silent_at
-    from unnest(schedules) s
+    values (instance, application, queues, listed, stopped, clock, silent_at, _json_digest(listed))
     on conflict on constraint schedule_report_pkey do update
-    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
-      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    set (application, queues, schedules, stopped, silent_at, list_digest) = (
+      excluded.application, excluded.queues, excluded.schedules, excluded.stopped,
+      excluded.silent_at, excluded.list_digest)
     returning r.* into report;
   end if;
 
@@ -36930,13 +36929,14 @@ begin
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
   left join schedule_report last on last.instance = d.instance and last.silent_at > clock
-  where case when report.schedules ? d.schedule
+  where case when listed ? d.schedule
     then last.instance is null or schedules is not null or d.dormant_since is not null
-      or decode(report.schedules ->> d.schedule, 'base64') is distinct from d.digest
+      or decode(listed ->> d.schedule, 'base64') is distinct from d.digest
       or s.due_at > s.tick_at and s.last_error is null
-    -- The test of the service spares the lock on the schedules of services without workers.
-    when last.instance is null and d.instance is not null and d.dormant_since is null
-    then _service_runs(d, clock) end;
+    -- Each worker reviews only the schedules of its own service. Its list may have changed.
+    when (last.instance is null or last.instance = report.instance)
+      and d.instance is not null and d.dormant_since is null
+    then _is_of_service(d, s.queue, report.application, report.queues) end;
   return true;
 end
 $$;
@@ -36981,6 +36981,40 @@ Example:
     array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
   -- t
 $comment$;
+
+-- _schedule_declarers: returns the live workers that declare a schedule.
+--
+-- Notes:  `seen` is null if the worker's definition is not stored. `application` is null if the
+--         definition was declared without that name. `served` has the queues that the worker
+--         serves, and `queues` also those of its code.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _schedule_declarers(name text, clock timestamptz)
+returns table (
+  instance text, digest bytea, seen bigint, application text, served text[], queues text[],
+  first_seen_at timestamptz, silent_at timestamptz
+)
+language sql
+stable
+as $$
+  with live as (
+    -- A report of release 0013 has no hash of its list.
+    select r.*, coalesce(r.list_digest, _json_digest(r.schedules)) as list
+    from schedule_report r where r.silent_at > clock
+  ), listed as materialized (
+    -- A list can be large, and the workers of one release share it, so read each only once.
+    select l.list, decode(l.schedules ->> name, 'base64') as digest
+    from (select distinct on (r.list) r.list, r.schedules from live r) l
+  )
+  select r.instance, l.digest, f.seen,
+    case when r.application = any (f.applications) then r.application end,
+    r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
+  from listed l
+  join live r on r.list = l.list
+  left join schedule_definition f on f.schedule = name collate "C" and f.digest = l.digest
+  where l.digest is not null
+$$;
+
+comment on function _schedule_declarers is 'Private: returns the live workers that declare a schedule.';
 
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
 -- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.

@@ -740,7 +740,8 @@ create table schedule_report (
   schedules jsonb not null,
   stopped boolean not null,
   first_seen_at timestamptz not null,
-  silent_at timestamptz not null
+  silent_at timestamptz not null,
+  list_digest bytea
 ) with (fillfactor = 50);
 
 create table schedule_definition (

@@ -8,7 +8,8 @@ create table schedule_report (
   schedules jsonb not null,
   stopped boolean not null,
   first_seen_at timestamptz not null,
-  silent_at timestamptz not null
+  silent_at timestamptz not null,
+  list_digest bytea
 ) with (fillfactor = 50);
 
 comment on table schedule_report is 'Written and pruned by report_schedules.';
@@ -20,3 +21,5 @@ comment on column schedule_report.stopped is 'Whether the last report was the fi
 comment on column schedule_report.first_seen_at is 'Time of the first report.';
 comment on column schedule_report.silent_at is
   'When the worker stopped or will have missed three reports.';
+comment on column schedule_report.list_digest is
+  'Hash of schedules, or null if release 0013 inserted the row.';

@@ -1840,12 +1840,16 @@ declare
   declared declared_schedule;
   clock timestamptz;
   stored schedule_definition;
-  rivals record;
+  workers record;
   outcome text;
 begin
   -- A name that is too long would not fit into an index.
   perform _check_schedule(name, null, null, null);
   perform from declared_schedule d where d.schedule = name for update;
+  if not found then
+    -- As in _delete_schedule, a lock on the schedule must precede those on its definitions.
+    perform from schedule s where s.name = name for update;
+  end if;
   select d.* into declared
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
@@ -1853,17 +1857,18 @@ begin
   clock := _now();
   stored := _store_definition(definition, application, queues, clock);
 
-  -- 1. Find the live workers that have another definition.
-  select count(*) > 0 as exist,
-    bool_or(not _is_same_service(application, queues, w.application, w.queues)) as conflict,
-    min(w.application) filter (where w.application <> application) as other_application
-  into rivals
-  from _schedule_declarers(name, clock) w
-  where w.seen <> stored.seen;
-  if rivals.other_application is not null
+  -- 1. Compare it with the definitions of the live workers.
+  select bool_or(w.seen = stored.seen) as agree, bool_or(w.seen <> stored.seen) as differ,
+    bool_or(w.seen <> stored.seen
+      and not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.seen <> stored.seen and w.application <> application)
+      as other_application
+  into workers
+  from _schedule_declarers(name, clock) w;
+  if workers.other_application is not null
     and application is distinct from declared.first_application
   then
-    raise exception 'schedule "%" belongs to application "%"', name, rivals.other_application
+    raise exception 'schedule "%" belongs to application "%"', name, workers.other_application
       using errcode = 'JQ004',
         detail = 'A live worker of that application declares it differently.',
         hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
@@ -1871,12 +1876,12 @@ begin
   end if;
 
   -- 2. Reports decide between workers, so a script changes nothing that they declare.
-  if rivals.exist and declared.digest <> stored.digest then
+  if workers.differ and declared.digest <> stored.digest then
     perform _checked_definition(definition);
-    return case when rivals.conflict then 'conflict' else 'deferred' end;
+    return case when workers.conflict then 'conflict' else 'deferred' end;
   end if;
 
-  -- 3. Otherwise the definition applies. It counts as a script's until a worker reports it.
+  -- 3. Otherwise the definition applies.
   outcome := case
     when not exists (select from schedule s where s.name = name) then 'created'
     when declared.schedule is null then 'overwritten'
@@ -1886,10 +1891,13 @@ begin
   if not _apply_definition(declared, stored) then
     outcome := 'unchanged';
   end if;
-  declared.schedule := name;
-  perform _set_declarer(declared, null,
-    case when declared.digest = stored.digest then declared.queues end, application);
-  return case when rivals.conflict then 'conflict' else outcome end;
+  -- Unless live workers declare it, it counts as a script's until a worker reports it.
+  if workers.agree is not true then
+    declared.schedule := name;
+    perform _set_declarer(declared, null,
+      case when declared.digest = stored.digest then declared.queues end, application);
+  end if;
+  return case when workers.conflict then 'conflict' else outcome end;
 end
 $$;
 
@@ -4831,6 +4839,29 @@ $$;
 
 comment on function _is_live_declarer is 'Private: returns whether a worker has neither stopped nor missed three reports of its schedules.';
 
+create or replace function _is_of_service(
+  declared declared_schedule,
+  target text,
+  application text,
+  served text[]
+)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if declared.application is not null then
+    return declared.application is not distinct from application collate "C";
+  elsif _serves_queue(declared.queues, target) then
+    return _serves_queue(served, target);
+  end if;
+  return exists (select from unnest(declared.queues) q where _serves_queue(served, q));
+end
+$$;
+
+comment on function _is_of_service is 'Private: returns whether a worker belongs to the service that last declared a schedule, whose queue is `target`.';
+
 create or replace function _is_same_service(
   application text,
   queues text[],
@@ -6398,6 +6429,7 @@ begin
     '_is_live_declarer(text,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
+    '_is_of_service(declared_schedule,text,text,text[])',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
@@ -6515,7 +6547,6 @@ begin
     '_schedule_state_columns()',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
-    '_service_runs(declared_schedule,timestamp with time zone)',
     '_set_advice_state(jsonb)',
     '_set_declarer(declared_schedule,text,text[],text)',
     '_set_write_limit(bigint)',
@@ -7003,7 +7034,7 @@ begin
   where d.schedule = schedule_name collate "C" and not s.paused
     and (d.instance is null or d.dormant_since is not null)
     and not exists (select from _schedule_declarers(schedule_name, clock))
-  for update of d, s;
+  for update;
   if not found then
     return false;
   end if;
@@ -7741,6 +7772,8 @@ declare
   clock constant timestamptz := _now();
   released schedule;
 begin
+  -- A concurrent sweep may be holding the ticks back, which the update alone would not see.
+  perform from schedule s where s.name = schedule_name collate "C" for update;
   -- The error of a due tick stays until that tick fires. Any other is that of _resolve_schedule.
   update schedule s
   set due_at = s.tick_at, last_error = case when s.tick_at <= clock then s.last_error end
@@ -7967,7 +8000,10 @@ begin
   if not found then
     update declared_schedule d set dormant_since = clock
     where d.schedule = declared.schedule and d.instance is not null and d.dormant_since is null
-      and _service_runs(declared, clock);
+      and exists (
+        select from schedule s, schedule_report r
+        where s.name = declared.schedule and r.silent_at > clock
+          and _is_of_service(declared, s.queue, r.application, r.queues));
     return;
   end if;
 
@@ -8625,13 +8661,22 @@ returns table (
 language sql
 stable
 as $$
-  select r.instance, decode(r.schedules ->> name, 'base64'), f.seen,
+  with live as (
+    -- A report of release 0013 has no hash of its list.
+    select r.*, coalesce(r.list_digest, _json_digest(r.schedules)) as list
+    from schedule_report r where r.silent_at > clock
+  ), listed as materialized (
+    -- A list can be large, and the workers of one release share it, so read each only once.
+    select l.list, decode(l.schedules ->> name, 'base64') as digest
+    from (select distinct on (r.list) r.list, r.schedules from live r) l
+  )
+  select r.instance, l.digest, f.seen,
     case when r.application = any (f.applications) then r.application end,
     r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
-  from schedule_report r
-  left join schedule_definition f
-    on f.schedule = name collate "C" and f.digest = decode(r.schedules ->> name, 'base64')
-  where r.silent_at > clock and r.schedules ? name
+  from listed l
+  join live r on r.list = l.list
+  left join schedule_definition f on f.schedule = name collate "C" and f.digest = l.digest
+  where l.digest is not null
 $$;
 
 comment on function _schedule_declarers is 'Private: returns the live workers that declare a schedule.';
@@ -8751,27 +8796,6 @@ begin
   earlier_work_left := start.work_left and not covers_all;
 end
 $$;
-
-create or replace function _service_runs(declared declared_schedule, clock timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  target constant text := (select s.queue from schedule s where s.name = declared.schedule);
-  own_queues constant text[] :=
-    case when _serves_queue(declared.queues, target) then array[target] else declared.queues end;
-begin
-  return exists (
-    select from schedule_report r
-    where r.silent_at > clock
-      and case when declared.application is not null then r.application = declared.application
-        else exists (select from unnest(own_queues) q where _serves_queue(r.queues, q)) end);
-end
-$$;
-
-comment on function _service_runs is 'Private: returns whether the service that last declared a schedule has a live worker.';
 
 create or replace function _set_declarer(
   declared declared_schedule,
@@ -10464,6 +10488,7 @@ begin
     raise exception 'each schedule must be an object with a name of its own'
       using errcode = '22023';
   end if;
+  perform _check_queue_list(coalesce(queues, '{}'));
 
   -- A new name has no row to lock. This mode does not block the writes of reports.
   lock table schedule_definition in share update exclusive mode;
@@ -11965,6 +11990,7 @@ declare
   clock constant timestamptz := _now();
   silent_at timestamptz;
   report schedule_report;
+  listed jsonb;
 begin
   if _is_open_to_public() then
     perform _check_caller('report_schedules');
@@ -11990,6 +12016,8 @@ begin
     if not found then
       return false;
     end if;
+    -- The operator loads a large list, which each lookup would otherwise read from the table.
+    listed := report.schedules || '{}';
   else
     delete from schedule_report r
     where r.instance = any (array(
@@ -11997,14 +12025,15 @@ begin
       where o.silent_at < clock - interval '1 hour'
       limit 1000
       for update skip locked));
+    select coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}')
+    into listed
+    from unnest(schedules) s;
     insert into schedule_report as r
-    select instance, application, queues,
-      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
-      stopped, clock, silent_at
-    from unnest(schedules) s
+    values (instance, application, queues, listed, stopped, clock, silent_at, _json_digest(listed))
     on conflict on constraint schedule_report_pkey do update
-    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
-      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    set (application, queues, schedules, stopped, silent_at, list_digest) = (
+      excluded.application, excluded.queues, excluded.schedules, excluded.stopped,
+      excluded.silent_at, excluded.list_digest)
     returning r.* into report;
   end if;
 
@@ -12013,13 +12042,14 @@ begin
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
   left join schedule_report last on last.instance = d.instance and last.silent_at > clock
-  where case when report.schedules ? d.schedule
+  where case when listed ? d.schedule
     then last.instance is null or schedules is not null or d.dormant_since is not null
-      or decode(report.schedules ->> d.schedule, 'base64') is distinct from d.digest
+      or decode(listed ->> d.schedule, 'base64') is distinct from d.digest
       or s.due_at > s.tick_at and s.last_error is null
-    -- The test of the service spares the lock on the schedules of services without workers.
-    when last.instance is null and d.instance is not null and d.dormant_since is null
-    then _service_runs(d, clock) end;
+    -- Each worker reviews only the schedules of its own service. Its list may have changed.
+    when (last.instance is null or last.instance = report.instance)
+      and d.instance is not null and d.dormant_since is null
+    then _is_of_service(d, s.queue, report.application, report.queues) end;
   return true;
 end
 $$;
@@ -12946,6 +12976,9 @@ comment on column schedule_definition.tick_at is
   'The next tick when another definition last replaced this one, or null.';
 
 comment on column schedule_report.application is 'Name of the application, or null.';
+
+comment on column schedule_report.list_digest is
+  'Hash of schedules, or null if release 0013 inserted the row.';
 
 comment on column schedule_report.silent_at is
   'When the worker stopped or will have missed three reports.';

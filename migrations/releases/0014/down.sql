@@ -80,5 +80,6 @@ alter table if exists declared_schedule
   drop column if exists digest,
   drop column if exists application,
   drop column if exists first_application;
+alter table if exists schedule_report drop column if exists list_digest;
 drop type if exists limit_place;
 alter table throttle drop column if exists counted_for;

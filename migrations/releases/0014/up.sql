@@ -7,8 +7,9 @@ begin
     {given_retry_limit, access exclusive}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
     {lane, comment}, {throttle, access exclusive}, {dormant_schedules, comment},
-    {declared_schedule, access exclusive}, {schedule, comment}, {schedule_report, exclusive},
-    {schedule_declaration, exclusive}, {schedule_owner, exclusive}, {pruned_pause, exclusive}}');
+    {declared_schedule, access exclusive}, {schedule, comment},
+    {schedule_report, access exclusive}, {schedule_declaration, exclusive},
+    {schedule_owner, exclusive}, {pruned_pause, exclusive}}');
 end $$;
 
 -- A downgrade keeps the new type, tables and columns, for the calls that it interrupts.
@@ -84,6 +85,8 @@ alter table declared_schedule
   add column if not exists digest bytea,
   add column if not exists application text collate "C",
   add column if not exists first_application text collate "C";
+
+alter table schedule_report add column if not exists list_digest bytea;
 
 alter table throttle add column if not exists counted_for interval;
 
@@ -187,8 +190,10 @@ begin
     due_at = 'infinity'
   from declared_schedule d
   where d.schedule = s.name and d.restart_until <= clock and s.tick_at < clock;
-  update schedule_report r set silent_at = clock + interval '24 hours'
-  where r.silent_at = 'infinity';
+  update schedule_report r
+  set silent_at = least(r.silent_at, clock + interval '24 hours'),
+    list_digest = _json_digest(r.schedules)
+  where true;
 
   with ended as (delete from pruned_pause where true returning schedule)
   select string_agg(e.schedule, '", "' order by e.schedule) into names from ended e;

@@ -16,12 +16,16 @@ declare
   declared declared_schedule;
   clock timestamptz;
   stored schedule_definition;
-  rivals record;
+  workers record;
   outcome text;
 begin
   -- A name that is too long would not fit into an index.
   perform _check_schedule(name, null, null, null);
   perform from declared_schedule d where d.schedule = name for update;
+  if not found then
+    -- As in _delete_schedule, a lock on the schedule must precede those on its definitions.
+    perform from schedule s where s.name = name for update;
+  end if;
   select d.* into declared
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
@@ -29,17 +33,18 @@ begin
   clock := _now();
   stored := _store_definition(definition, application, queues, clock);
 
-  -- 1. Find the live workers that have another definition.
-  select count(*) > 0 as exist,
-    bool_or(not _is_same_service(application, queues, w.application, w.queues)) as conflict,
-    min(w.application) filter (where w.application <> application) as other_application
-  into rivals
-  from _schedule_declarers(name, clock) w
-  where w.seen <> stored.seen;
-  if rivals.other_application is not null
+  -- 1. Compare it with the definitions of the live workers.
+  select bool_or(w.seen = stored.seen) as agree, bool_or(w.seen <> stored.seen) as differ,
+    bool_or(w.seen <> stored.seen
+      and not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.seen <> stored.seen and w.application <> application)
+      as other_application
+  into workers
+  from _schedule_declarers(name, clock) w;
+  if workers.other_application is not null
     and application is distinct from declared.first_application
   then
-    raise exception 'schedule "%" belongs to application "%"', name, rivals.other_application
+    raise exception 'schedule "%" belongs to application "%"', name, workers.other_application
       using errcode = 'JQ004',
         detail = 'A live worker of that application declares it differently.',
         hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
@@ -47,12 +52,12 @@ begin
   end if;
 
   -- 2. Reports decide between workers, so a script changes nothing that they declare.
-  if rivals.exist and declared.digest <> stored.digest then
+  if workers.differ and declared.digest <> stored.digest then
     perform _checked_definition(definition);
-    return case when rivals.conflict then 'conflict' else 'deferred' end;
+    return case when workers.conflict then 'conflict' else 'deferred' end;
   end if;
 
-  -- 3. Otherwise the definition applies. It counts as a script's until a worker reports it.
+  -- 3. Otherwise the definition applies.
   outcome := case
     when not exists (select from schedule s where s.name = name) then 'created'
     when declared.schedule is null then 'overwritten'
@@ -62,9 +67,12 @@ begin
   if not _apply_definition(declared, stored) then
     outcome := 'unchanged';
   end if;
-  declared.schedule := name;
-  perform _set_declarer(declared, null,
-    case when declared.digest = stored.digest then declared.queues end, application);
-  return case when rivals.conflict then 'conflict' else outcome end;
+  -- Unless live workers declare it, it counts as a script's until a worker reports it.
+  if workers.agree is not true then
+    declared.schedule := name;
+    perform _set_declarer(declared, null,
+      case when declared.digest = stored.digest then declared.queues end, application);
+  end if;
+  return case when workers.conflict then 'conflict' else outcome end;
 end
 $$;

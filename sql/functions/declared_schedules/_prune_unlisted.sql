@@ -17,7 +17,7 @@ begin
   where d.schedule = schedule_name collate "C" and not s.paused
     and (d.instance is null or d.dormant_since is not null)
     and not exists (select from _schedule_declarers(schedule_name, clock))
-  for update of d, s;
+  for update;
   if not found then
     return false;
   end if;

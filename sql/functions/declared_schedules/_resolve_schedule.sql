@@ -46,7 +46,10 @@ begin
   if not found then
     update declared_schedule d set dormant_since = clock
     where d.schedule = declared.schedule and d.instance is not null and d.dormant_since is null
-      and _service_runs(declared, clock);
+      and exists (
+        select from schedule s, schedule_report r
+        where s.name = declared.schedule and r.silent_at > clock
+          and _is_of_service(declared, s.queue, r.application, r.queues));
     return;
   end if;
 

@@ -12,11 +12,20 @@ returns table (
 language sql
 stable
 as $$
-  select r.instance, decode(r.schedules ->> name, 'base64'), f.seen,
+  with live as (
+    -- A report of release 0013 has no hash of its list.
+    select r.*, coalesce(r.list_digest, _json_digest(r.schedules)) as list
+    from schedule_report r where r.silent_at > clock
+  ), listed as materialized (
+    -- A list can be large, and the workers of one release share it, so read each only once.
+    select l.list, decode(l.schedules ->> name, 'base64') as digest
+    from (select distinct on (r.list) r.list, r.schedules from live r) l
+  )
+  select r.instance, l.digest, f.seen,
     case when r.application = any (f.applications) then r.application end,
     r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
-  from schedule_report r
-  left join schedule_definition f
-    on f.schedule = name collate "C" and f.digest = decode(r.schedules ->> name, 'base64')
-  where r.silent_at > clock and r.schedules ? name
+  from listed l
+  join live r on r.list = l.list
+  left join schedule_definition f on f.schedule = name collate "C" and f.digest = l.digest
+  where l.digest is not null
 $$;

@@ -38,6 +38,7 @@ begin
     raise exception 'each schedule must be an object with a name of its own'
       using errcode = '22023';
   end if;
+  perform _check_queue_list(coalesce(queues, '{}'));
 
   -- A new name has no row to lock. This mode does not block the writes of reports.
   lock table schedule_definition in share update exclusive mode;

@@ -23,6 +23,7 @@ declare
   clock constant timestamptz := _now();
   silent_at timestamptz;
   report schedule_report;
+  listed jsonb;
 begin
   if _is_open_to_public() then
     perform _check_caller('report_schedules');
@@ -48,6 +49,8 @@ begin
     if not found then
       return false;
     end if;
+    -- The operator loads a large list, which each lookup would otherwise read from the table.
+    listed := report.schedules || '{}';
   else
     delete from schedule_report r
     where r.instance = any (array(
@@ -55,14 +58,15 @@ begin
       where o.silent_at < clock - interval '1 hour'
       limit 1000
       for update skip locked));
+    select coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}')
+    into listed
+    from unnest(schedules) s;
     insert into schedule_report as r
-    select instance, application, queues,
-      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
-      stopped, clock, silent_at
-    from unnest(schedules) s
+    values (instance, application, queues, listed, stopped, clock, silent_at, _json_digest(listed))
     on conflict on constraint schedule_report_pkey do update
-    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
-      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    set (application, queues, schedules, stopped, silent_at, list_digest) = (
+      excluded.application, excluded.queues, excluded.schedules, excluded.stopped,
+      excluded.silent_at, excluded.list_digest)
     returning r.* into report;
   end if;
 
@@ -71,13 +75,14 @@ begin
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
   left join schedule_report last on last.instance = d.instance and last.silent_at > clock
-  where case when report.schedules ? d.schedule
+  where case when listed ? d.schedule
     then last.instance is null or schedules is not null or d.dormant_since is not null
-      or decode(report.schedules ->> d.schedule, 'base64') is distinct from d.digest
+      or decode(listed ->> d.schedule, 'base64') is distinct from d.digest
       or s.due_at > s.tick_at and s.last_error is null
-    -- The test of the service spares the lock on the schedules of services without workers.
-    when last.instance is null and d.instance is not null and d.dormant_since is null
-    then _service_runs(d, clock) end;
+    -- Each worker reviews only the schedules of its own service. Its list may have changed.
+    when (last.instance is null or last.instance = report.instance)
+      and d.instance is not null and d.dormant_since is null
+    then _is_of_service(d, s.queue, report.application, report.queues) end;
   return true;
 end
 $$;

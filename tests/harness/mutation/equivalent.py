@@ -148,7 +148,6 @@ EQUIVALENT = {
         "a job that becomes due during the call is reported as by a faster call"
     ),
     "_cancel_superseded/fence/j.lease_until is null": "a running job has at least one attempt",
-    "_delete_dormant_schedules/clock/_now()": "the call skips locked rows, so it has not waited",
     "_flag_linked/fence/j.lease_until is not null (after > 0 and)": (
         "all children of the queued parent have ended, so another evaluation changes nothing"
     ),

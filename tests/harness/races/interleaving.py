@@ -25,7 +25,7 @@ begin
     job_error, job_external_id, run_limit, suspect, group_cursor, group_sweep, lane, subscription,
     job_retention, failure_hook, follow_up, step_failure, dead_purge, dead_scan, job_step,
     attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
-    declared_schedule, schedule_report,
+    declared_schedule, schedule_definition, schedule_report,
     crash_count, passed_producer, stopping_lease, stopped_attempt, retry_state,
     discarded_job, imported_job, operator_action, queue_option, queue_pause,
     limit_pause, limit_usage, named_limit, parked_rank, queue}'::regclass[]

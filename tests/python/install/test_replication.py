@@ -116,6 +116,40 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         assert_queues_work(moved, server.dsn(new, worker, password), before)
 
 
+DECLARED: LiteralString = """
+set search_path = pgq_sql;
+select create_queue('q');
+select declare_schedules('shop', list), report_schedules('w', '{q}', list, 'shop', every => null)
+from (select array['{"name": "s", "queue": "q", "cron": "@yearly"}'::jsonb]) l (list)
+"""
+
+
+def test_a_replica_receives_the_definitions_of_schedules_from_its_publisher(publisher):
+    server, bindir = publisher
+    with (
+        server.database() as old,
+        server.database() as new,
+        server.admin(old) as there,
+        server.admin(new) as here,
+    ):
+        _install.migrate(server.dsn(old, server.owner), to="0013")
+        there.execute(DECLARED)
+        copy_schema(bindir, server.dsn(old), server.dsn(new))
+        subscribe(there, here, server.dsn(old), via_root=False)
+        try:
+            catch_up(there, here)
+            _install.migrate(server.dsn(new, server.owner))
+            assert scalar(here, "select count(*) from pgq_sql.schedule_definition") == 0
+            _install.migrate(server.dsn(old, server.owner))
+            here.execute("alter subscription moving refresh publication")
+            catch_up(there, here)
+        finally:
+            here.execute("drop subscription moving")
+        for table in ("schedule", "declared_schedule", "schedule_definition", "schedule_report"):
+            query = f"select jsonb_agg(t) from pgq_sql.{table} t"
+            assert scalar(here, query) == scalar(there, query) is not None
+
+
 @pytest.mark.parametrize("takes_over", [False, True])
 def test_a_replica_keeps_the_history_of_0001_until_it_is_moved(publisher, takes_over):
     server, bindir = publisher

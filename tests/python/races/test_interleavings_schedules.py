@@ -170,7 +170,7 @@ def test_a_session_that_has_fired_no_tick_can_skip_one(stage, fire):
             [],
             """select declare_schedules(
               'app', array['{"name": "s", "queue": "q", "cron": "@daily"}'::jsonb])""",
-            "cron = '@daily' from schedule join schedule_owner using (changed_at)",
+            "cron = '@daily' from schedule join declared_schedule using (changed_at)",
         ),
     ],
     ids=["pause", "resume", "unschedule", "run", "update", "delete", "schedule", "declare"],

@@ -1,13 +1,15 @@
 """Workers that reserve a sweep or declare their schedules at the same time."""
 
+import pytest
+
 from support.postgres.servers import wait_for_lock
 from support.postgres.sql import Call, scalar
 from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
 RESERVE = "select pgq_sql.reserve_sweep('1 hour') = '0'"
-DECLARE = """
-select outcome from pgq_sql.declare_schedules(
-  'app', array[jsonb_build_object('name', 's', 'queue', 'q', 'every', %s::text)])"""
+LIST = "array[jsonb_build_object('name', 's', 'queue', 'q', 'every', %s::text)]"
+DECLARE = f"select outcome from pgq_sql.declare_schedules(%s, {LIST})"
+REPORT = f"select pgq_sql.report_schedules('w', '{{q}}', {LIST}, 'app')"
 
 
 def test_one_of_two_concurrent_callers_reserves_the_sweep(conn, connect):
@@ -17,13 +19,13 @@ def test_one_of_two_concurrent_callers_reserves_the_sweep(conn, connect):
     assert first.end() is True
 
 
-def test_a_list_of_schedules_is_replaced_after_the_lock_wait(conn, connect):
+@pytest.mark.parametrize(("application", "outcome"), [("app", "deferred"), ("other", "JQ004")])
+def test_a_declaration_sees_the_worker_that_it_has_waited_for(conn, connect, application, outcome):
     conn.execute("select pgq_sql.create_queue('q')")
     other = connect()
     with conn.transaction():
-        assert scalar(conn, DECLARE, "1 hour") == "created"
-        call = Call(other, DECLARE, "2 hours")
+        assert scalar(conn, DECLARE, "app", "1 hour") == "created"
+        call = Call(other, DECLARE, application, "2 hours")
         wait_for_lock(conn, other.info.backend_pid)
-        waiting_at = scalar(conn, "select clock_timestamp()")
-    assert call.end() == "updated"
-    assert scalar(conn, "select max(replaced_at) from pgq_sql.schedule_declaration") > waiting_at
+        assert scalar(conn, REPORT, "1 hour")
+    assert call.end() == outcome

@@ -115,9 +115,8 @@ def test_state_survives_a_move_and_the_move_back(cluster, clients):
         "select to_jsonb(s) - 'last_job_id' from pgq_sql.schedule s",
         "select j.headers from pgq_sql.schedule s join pgq_sql.job j on j.id = s.last_job_id",
         "table pgq_sql.schedule_option",
-        "table pgq_sql.schedule_owner",
         "table pgq_sql.declared_schedule",
-        "table pgq_sql.schedule_declaration",
+        "table pgq_sql.schedule_definition",
         "select child from pgq_sql.link",
     )
     before = [rows(cluster.shards[1], query) for query in queries]

@@ -104,23 +104,39 @@ def test_a_failing_schedule_is_deleted_only_without_its_queue(conn):
     assert hints(conn, 'schedule "s"') == {}
 
 
-def test_an_overwritten_schedule_is_deleted_only_if_it_is_undeclared(conn):
-    def declare(*schedules):
-        conn.execute("select pgq_sql.declare_schedules('shop', %s::jsonb[])", [list(schedules)])
+def start_worker(conn, application, every=None):
+    """Declare and report the schedule "s" with this interval, or no schedule."""
+    schedules = [f'{{"name": "s", "queue": "q", "every": "{every}"}}'] if every else []
+    conn.execute("select pgq_sql.declare_schedules(%s, %s::jsonb[])", [application, schedules])
+    conn.execute(
+        "select pgq_sql.report_schedules(%s, '{q}', %s::jsonb[], %s, every => '1 h')",
+        [application, schedules, application],
+    )
 
-    def overwrite():
-        conn.execute("select pgq_sql.schedule('s', 'q', every => '2 h')")
-        return hints(conn, 'schedule "s"')["overwritten schedule"]
 
-    hourly = '{"name": "s", "queue": "q", "every": "1 h"}'
-    declare(hourly)
-    assert "unschedule" not in overwrite()
-    declare(hourly)
+def test_a_restart_restores_an_overwritten_schedule(conn):
+    start_worker(conn, "shop", "1 h")
+    conn.execute("select pgq_sql.schedule('s', 'q', every => '2 h')")
+    assert "restart a worker" in hints(conn, 'schedule "s"')["overwritten schedule"]
+    start_worker(conn, "shop", "1 h")
     assert hints(conn, 'schedule "s"') == {}
 
-    declare()
-    follow(conn, overwrite())
+
+def test_the_advice_deletes_a_dormant_schedule(conn):
+    start_worker(conn, "shop", "1 h")
+    start_worker(conn, "shop")
+    follow(conn, hints(conn, 'schedule "s"')["dormant schedule"])
     assert scalar(conn, "select count(*) from pgq_sql.schedules") == 0
+
+
+def test_the_advice_gives_a_schedule_to_a_renamed_application(conn):
+    start_worker(conn, "shop", "1 h")
+    conn.execute("select pgq_sql.report_schedules('shop', '{q}', stopped => true)")
+    start_worker(conn, "store", "2 h")
+    hint = hints(conn, 'schedule "s"')["conflicting schedule"]
+    conn.execute(hint.partition("restart a worker: ")[2])
+    start_worker(conn, "store", "2 h")
+    assert hints(conn, 'schedule "s"') == {}
 
 
 @pytest.mark.parametrize(

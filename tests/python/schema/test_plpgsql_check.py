@@ -26,6 +26,11 @@ ACCEPTED = {
     ("_lock_recoverable_jobs", "routine is marked as VOLATILE, should be STABLE"),
     # The checker does not follow the fields of such a variable.
     ("_resolve_key", 'composite OUT variable "replaced" is not single argument'),
+    ("_checked_definition", 'composite OUT variable "given" is not single argument'),
+    ("_checked_schedule", 'composite OUT variable "given" is not single argument'),
+    # Released functions keep their arguments.
+    ("declare_schedules", 'unused parameter "force"'),
+    ("report_schedules", 'unused parameter "prune"'),
     # Their loops exit only through RETURN.
     ("_require_live_jobs", "control reached end of function without RETURN"),
     # These are retired, and no call reaches them after the upgrade that drops their table.

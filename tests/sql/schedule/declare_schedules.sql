@@ -1,71 +1,87 @@
--- declare_schedules: owners, pruning, and the order of lists.
+-- declare_schedules: outcomes, pruning, stored definitions and invalid arguments.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(23);
+select plan(36);
 select create_queue('q');
 
--- Declares the schedules of an object of names and intervals, and returns the outcomes.
-create function pg_temp.declared(list jsonb, prune boolean default false, app text default 'app')
+-- The schedules of an object of names and intervals.
+create function pg_temp.list(list jsonb) returns jsonb[] language sql as $$
+  select array(
+    select jsonb_build_object('name', key, 'queue', 'q', 'every', value) from jsonb_each(list))
+$$;
+create function pg_temp.declared(
+  list jsonb, prune boolean default false, app text default 'app', queues text[] default null)
 returns text language sql as $$
   select string_agg(name || ' ' || outcome, ', ')
-  from pgq_sql.declare_schedules(app, array(
-    select jsonb_build_object('name', key, 'queue', 'q', 'every', value) from jsonb_each(list)),
-    prune => prune)
+  from pgq_sql.declare_schedules(app, pg_temp.list(list), queues, prune)
 $$;
 
+-- Scripts.
 select is(pg_temp.declared('{"a": "1 h", "b": "1 h"}'), 'a created, b created');
-select is(pg_temp.declared('{"x": "1 h"}', true, 'other'), 'x created', 'owners are separate');
+select is(pg_temp.declared('{"x": "1 h"}', true, 'other'), 'x created', 'applications are separate');
 select is(pg_temp.declared('{"a": "2 h"}'), 'a updated, b undeclared');
 select is(pg_temp.declared('{"a": "2 h"}', true), 'a unchanged, b pruned');
+select is(pg_temp.declared('{"a": "1 h", "b": "1 h"}'), 'a updated, b created', 'a rollback');
+set local test.ahead = '1 s';
+select schedule('a', 'q', every => '3 h'), schedule('b', 'q', every => '3 h');
+select is(pg_temp.declared('{"a": "1 h"}', true), 'a overwritten', 'b is no longer its own');
+select is(pg_temp.declared('{"x": "2 h"}', true), 'a pruned, x taken over');
+select pause_schedule('x');
+select is(pg_temp.declared('{}', true), 'x undeclared', 'a paused schedule is not pruned');
+select resume_schedule('x');
+select is(pg_temp.declared('{}', true), 'x pruned');
+select unschedule('b');
+select is_empty('table schedule_definition', 'the definitions are deleted with their schedule');
 
-set local test.ahead = '59 min';
-select is(pg_temp.declared('{"a": "1 h", "b": "1 h"}'), 'a refused, b refused');
-select schedule('a', 'q', every => '3 h');
-select is(pg_temp.declared('{"a": "2 h"}'), 'a overwritten');
+select pg_temp.declared('{"n": "1 h"}', app => 'default:app');
+select is(pg_temp.declared('{}', true, 'default:app'), null, 'pruning needs a name');
+select pg_temp.declared('{"n": "1 h"}', app => 'django');
+select is(pg_temp.declared('{}', true, 'django'), null);
+select pg_temp.declared('{"c": "1 h"}', queues => '{q}');
+select is(pg_temp.declared('{}', true, queues => '{r}'), null, 'and a queue in common');
 
-set local test.ahead = '1 h';
-select is(pg_temp.declared('{"a": "1 h", "b": "1 h"}'), 'a reverted, b reverted');
-select is(pg_temp.declared('{}', true), 'a pruned, b pruned');
+-- Scripts and workers.
+select report_schedules('w', '{q}', pg_temp.list('{"c": "1 h"}'), 'app');
+select is(pg_temp.declared('{}', true), 'c undeclared', 'a worker declares it');
+select is(pg_temp.declared('{"c": "2 h"}'), 'c deferred');
+select is(outcome, 'deferred', 'force is ignored')
+from declare_schedules('app', pg_temp.list('{"c": "2 h"}'), force => true);
+select throws_ok($$ select pg_temp.declared('{"c": "never"}') $$, '22007');
+select throws_ok($$ select pg_temp.declared('{"c": "2 h", "d": "1 h"}', app => 'other') $$,
+  'JQ004', 'schedule "c" belongs to application "app"');
+select is(every, '1 h') from schedules where name = 'c';
 
-set local test.ahead = '32 days';
-select is(pg_temp.declared('{}'), null);
+select count(pg_temp.declared(jsonb_build_object('c', i || ' min')))
+from generate_series(1, 15) i;
 select is(
-  array[(select count(*) from schedule_declaration), (select count(*) from schedule_owner)],
-  '{2,1}', 'replaced lists and pruned schedules are forgotten');
+  array(select definition ->> 'every' from schedule_definition where schedule = 'c' order by seen),
+  array['1 h'] || array(select i || ' min' from generate_series(5, 15) i),
+  'the definition in use, the newest one and ten unused ones remain');
 
--- A pause outlasts pruning, however the schedule is created again.
-set local client_min_messages = error;
-create function pg_temp.paused() returns text language sql as $$
-  select string_agg(name, ' ' order by name) from pgq_sql.schedules where paused
-$$;
-select schedule('c', 'q', every => '1 h'), pause_schedule('c');
-select is(
-  pg_temp.declared('{"c": "1 h", "d": "1 h", "e": "1 h", "f": "1 h"}'),
-  'c unchanged, d created, e created, f created');
-select pause_schedule('d'), pause_schedule('e');
-set local test.ahead = '33 days';
-select is(pg_temp.declared('{}', true), 'c pruned, d pruned, e pruned, f pruned');
-select is(unschedule('e'), false, 'an admin ends the pause of a pruned schedule');
-set local test.ahead = '100 days';
-select is(pg_temp.declared('{"z": "1 h"}'), 'z created');
-select is(
-  pg_temp.declared('{"c": "1 s", "e": "1 h", "f": "1 h"}', true),
-  'c created, e created, f created, z pruned');
-select schedule('d', 'q', every => '1 s');
-select is(pg_temp.paused(), 'c d');
-set local test.ahead = '100 days 1 min';
-select sweep();
-select is_empty($$ select from jobs where headers ->> 'schedule' in ('c', 'd') $$);
-select is(resume_schedule('c'), true);
-select pg_temp.declared('{}', true), schedule('c', 'q', every => '1 h');
-select is(pg_temp.paused(), 'd', 'a pause that has ended does not return');
+select report_schedules('w', '{q}', stopped => true);
+select is(pg_temp.declared('{}', true), 'c undeclared', 'its workers may have scaled to zero');
+select report_schedules('next', '{q}', '{}', 'app');
+select is(pg_temp.declared('{}', true), 'c pruned', 'it was dormant');
 
-select throws_ok($$ select declare_schedules('', '{}') $$, '22023');
-select throws_ok($$ select declare_schedules('app', '{}', '{}') $$, '22023');
-select throws_ok($$ select declare_schedules('app', '{1}') $$, '22023');
-select throws_ok(
-  $$ select declare_schedules('app', array['{"name": "a", "evry": "1 h"}'::jsonb]) $$, 'JQ005');
+-- Invalid arguments.
+select throws_ok(format('select declare_schedules(%s)', arguments), code, null, arguments)
+from (values
+  ($$'', '{}'$$, '22023'),
+  ($$null, '{}'$$, '22023'),
+  ($$repeat('x', 201), '{}'$$, '22023'),
+  ($$'app', null$$, '22023'),
+  ($$'app', '{}', '{}'$$, '22023'),
+  ($$'app', '{}', '{q,null}'$$, '22023'),
+  ($$'app', '{}', '{{{q}}}'$$, '22023'),
+  ($$'app', '{1}'$$, '22023'),
+  ($$'app', '{null}'$$, '22023'),
+  ($$'app', pg_temp.list('{"a": "1 h"}') || pg_temp.list('{"a": "2 h"}')$$, '22023'),
+  ($$'app', pg_temp.list(jsonb_build_object(repeat('x', 10000), '1 h'))$$, '22023'),
+  ($$'app', array['{"name": "a", "evry": "1 h"}'::jsonb]$$, 'JQ005'),
+  ($$'app', array['{"name": "a", "queue": "q", "every": "1 h", "paused": true}'::jsonb]$$, 'JQ005'),
+  ($$'app', array['{"name": "a", "queue": "missing", "every": "1 h"}'::jsonb]$$, 'JQ001')
+) invalid (arguments, code);
 
 select * from finish();
 rollback;

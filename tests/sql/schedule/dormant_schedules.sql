@@ -1,24 +1,23 @@
--- Schedules that workers no longer declare.
+-- report_schedules: dormancy, definitions that cannot apply, findings and invalid arguments.
+-- tests/python/schema/test_schedule_situations.py has the ticks of whole deployments.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(41);
+select plan(33);
 select create_queue('q'), create_queue('r');
 
--- One schedule of the queue q for each letter. Every tick counts.
-create function pg_temp.list(letters text, payload integer default 0) returns jsonb[]
+-- One schedule for each letter. Every tick counts.
+create function pg_temp.list(letters text, queue text default 'q') returns jsonb[]
 language sql as $$
   select array(
-    select jsonb_build_object(
-      'name', n, 'queue', 'q', 'every', '1 min', 'misfire', 'all', 'payload', payload)
+    select jsonb_build_object('name', n, 'queue', queue, 'every', '1 min', 'misfire', 'all')
     from string_to_table(nullif(letters, ''), null) n)
 $$;
 create function pg_temp.start(
-  worker text, letters text, queues text[] default '{q}', app text default 'default:app',
-  prune boolean default false, every interval default '10 s', payload integer default 0)
+  worker text, letters text, queue text default 'q', every interval default '10 s')
 returns void language sql as $$
-  select count(*) from declare_schedules(app, pg_temp.list(letters, payload));
-  select report_schedules(worker, queues, pg_temp.list(letters, payload), app, prune, every => every);
+  select count(*) from declare_schedules('default:app', pg_temp.list(letters, queue));
+  select report_schedules(worker, '{q}', pg_temp.list(letters, queue), every => every);
 $$;
 create function pg_temp.stop(worker text) returns void language sql as $$
   select report_schedules(worker, '{q}', stopped => true)
@@ -40,134 +39,90 @@ create function pg_temp.dormant() returns text language sql as $$
   select coalesce(string_agg(name, '' order by name), '') from dormant_schedules
 $$;
 create function pg_temp.found() returns text language sql as $$
-  select string_agg(finding, ', ') from _schedule_findings()
+  select string_agg(finding, ', ') from doctor() where starts_with(subject, 'schedule "')
 $$;
 create function pg_temp.reset() returns void language sql as $$
   select count(unschedule(name)) from schedules;
-  delete from schedule_report; delete from worker_report; delete from schedule_declaration;
+  delete from schedule_report;
   select pg_temp.pass(date_trunc('minute', _now()) + '70 s' - _now());
 $$;
 
-select pg_temp.reset(), pg_temp.start('old', 'ak'), pg_temp.start('new', 'bk');
-select pg_temp.pass('1 min', 'old', 'new');
-select is(pg_temp.fired(), 'abk', 'both names fire during a rollout');
-select pg_temp.stop('old'), pg_temp.pass('1 min');
-select is(pg_temp.fired(), 'bk', 'a renamed schedule stops with its last worker');
-select is(pg_temp.found(), 'dormant schedule');
-select is(next_run_at, null) from schedules where name = 'a';
-select pause_schedule('a'), resume_schedule('a'), pg_temp.pass('5 min', 'new');
-select is(pg_temp.fired(), 'bbbbbkkkkk', 'resuming does not revive it');
-select pg_temp.start('rollback', 'ak'), pg_temp.stop('new'), pg_temp.pass('1 min', 'rollback');
-select is(pg_temp.fired(), 'ak', 'a rollback revives it without its dormant ticks');
-select pause_schedule('k'), pause_schedule('a'), pg_temp.pass('29 days', 'rollback');
-select is(pg_temp.fired() || pg_temp.dormant(), 'b');
-select pg_temp.pass('1 day', 'rollback'), pg_temp.fired();
-select is(array(select name from schedules order by 1), '{a,k}', 'a sweep deletes it after 30 days');
-
-select pg_temp.reset(), pg_temp.start('old', 'a'), pg_temp.pass('1 s'), pg_temp.start('new', 'b');
+-- Dormancy.
+select pg_temp.reset(), pg_temp.start('old', 'abk'), pg_temp.start('new', 'k');
 select pg_temp.stop('old'), pg_temp.pass('1 min', 'new');
-select pg_temp.start('rollback', 'a');
-select is(pg_temp.fired(), 'b', 'a quick rollback does not repeat a tick under the old name');
-
-select pg_temp.reset(), pg_temp.start('own', 'a'), pg_temp.pass('45 s', 'own');
-select pg_temp.start('namesake', 'b'), pg_temp.stop('own'), pg_temp.pass('8 s', 'namesake');
-select pg_temp.fired(), pg_temp.start('restarted', 'a');
-select is(pg_temp.fired(), 'a', 'a quick restart beside a new service of that name loses no tick');
-
-select pg_temp.reset(), pg_temp.start('old', 'a'), pg_temp.stop('old'), pg_temp.pass('2 min');
-select is(pg_temp.fired(), 'aa', 'a queue without workers ticks');
-select pg_temp.pass('1 min'), pg_temp.start('new', 'b');
-select is(pg_temp.fired(), '', 'the next release does not fire the overdue tick');
-
-select pg_temp.reset(), pg_temp.start('other', ''), pg_temp.start('own', 'a', '{r}');
-select pg_temp.stop('own'), pg_temp.pass('2 min', 'other');
-select is(pg_temp.fired(), 'aa', 'a stopped service ticks for the queue of another');
-
-select pg_temp.reset(), pg_temp.start('other', ''), pg_temp.start('own', 'a'), pg_temp.stop('own');
-select pg_temp.pass('3 min', 'other'), pg_temp.fired(), pg_temp.start('restarted', 'a');
-select is(pg_temp.fired(), 'aaa', 'a restart loses no tick');
-select pg_temp.pass('7 min', 'other'), pg_temp.fired(), pg_temp.start('after crash', 'a');
-select is(pg_temp.fired(), 'aaaaaaa', 'a crash loses no tick');
-select pg_temp.pass('2 h'), report_schedules('other', '{q}', prune => true), pg_temp.fired();
-select report_schedules('after crash', '{q}');
-select is(length(pg_temp.fired()), 120, 'an outage loses no tick, even with pruning');
-
-select pg_temp.reset(), pg_temp.start('old', 'a', app => 'shop');
-select pg_temp.start('new', 'b', app => 'shop');
-select is(outcome, 'undeclared', 'a schedule that a worker declares is not pruned')
-from declare_schedules('shop', pg_temp.list('b'), prune => true) where name = 'a';
-select report_schedules('new', '{q}'), pg_temp.stop('old'), pg_temp.pass('2 min', 'new');
-select pg_temp.start('refused', 'a', app => 'shop');
-select is(pg_temp.dormant() || pg_temp.fired(), 'bb', 'a refused rollback revives and skips too');
-select is(array(select name || ' ' || outcome from declare_schedules('shop', pg_temp.list('a'))),
-  '{a unchanged}', 'such a rollback is not told to use force');
-select pg_temp.stop('refused'), report_schedules('new', '{q}', prune => true);
-select is(array(select name from schedules), '{b}', 'pruning deletes a dormant schedule');
-select pg_temp.start('refused again', 'a', app => 'shop');
-select is(array(select name from schedules order by 1), '{a,b}', 'a refused rollback creates it');
+select is(pg_temp.fired(), 'k', 'a removed schedule stops with its last worker');
+select is(pg_temp.found(), 'dormant schedule, dormant schedule');
+select is(next_run_at, null) from schedules where name = 'a';
+select pause_schedule('a'), resume_schedule('a'), pg_temp.pass('2 min', 'new');
+select is(pg_temp.fired(), 'kk', 'resuming does not end dormancy');
+select report_schedules('new', '{q}', prune => true);
+select is(pg_temp.dormant(), 'ab', 'prune is ignored');
+select pause_schedule('k'), pause_schedule('a'), pg_temp.pass('29 days', 'new');
+select is(pg_temp.fired() || pg_temp.dormant(), 'ab');
+select pg_temp.pass('1 day', 'new'), pg_temp.fired();
+select is(array(select name from schedules order by 1), '{a,k}',
+  'a sweep deletes it after 30 days, unless it is paused');
+select is(array(select schedule from schedule_definition order by 1), '{a,k}');
 
 select pg_temp.reset(), pg_temp.start('old', 'ab'), pg_temp.start('new', ''), pg_temp.stop('old');
-select schedule('a', 'q', every => '1 min', misfire => 'all', payload => '0');
+select pg_temp.pass('1 min', 'new'), pg_temp.fired();
+select schedule('a', 'q', every => '1 min', misfire => 'all');
 select schedule('c', 'q', every => '1 min'), declare_schedules('script', pg_temp.list('d'));
 select pg_temp.pass('1 min', 'new');
-select is(pg_temp.fired(), 'acd', 'schedules from SQL are exempt');
+select is(pg_temp.fired(), 'aacd', 'schedules from SQL need no worker');
 
-select pg_temp.reset(), pg_temp.start('quiet', 'a', every => null), pg_temp.start('old', 'a');
-select pg_temp.start('new', ''), pg_temp.stop('old'), pg_temp.pass('2 h', 'new');
-select is(pg_temp.dormant(), '', 'a worker without reports keeps its schedules');
-select pg_temp.stop('quiet');
+select pg_temp.reset(), pg_temp.start('quiet', 'a', every => null), pg_temp.start('new', '');
+select pg_temp.pass('23 h', 'new');
+select is(pg_temp.dormant(), '', 'a worker without an interval is live for a day');
+select pg_temp.pass('1 h', 'new');
 select is(pg_temp.dormant(), 'a');
 
--- The next release has no queue r.
-select pg_temp.reset(), pg_temp.start('old', 'a', '{q,r}'), pg_temp.pass('1 s');
-select pg_temp.start('new', 'b'), pg_temp.stop('old'), pg_temp.pass('1 min', 'new');
-select is(pg_temp.fired(), 'b', 'a renamed schedule stops although a queue was removed');
+select pg_temp.reset(), pg_temp.start('w', 'ab'), pg_temp.start('w', 'b');
+select is(pg_temp.dormant(), 'a', 'a worker can replace its list');
 
-select pg_temp.reset(), pg_temp.start('old', 'a'), pg_temp.stop('old'), pg_temp.pass('1 s');
-select pg_temp.start('new', 'b', '{q,r}'), pg_temp.stop('new'), pg_temp.pass('1 s');
-select pg_temp.start('rollback', 'a'), pg_temp.pass('1 min', 'rollback');
-select is(pg_temp.fired(), 'a', 'so does the new name if a rollback removes a queue');
+select pg_temp.reset(), pg_temp.start('old', 'a'), pg_temp.stop('old');
+select report_schedules('unrelated', '{r*}', '{}');
+select is(pg_temp.dormant(), '');
+select report_schedules('pattern', '{q*}', '{}');
+select is(pg_temp.dormant(), 'a', 'a pattern serves the queue');
 
-select pg_temp.reset(), pg_temp.start('old', 'a', '{r}', 'shop'), pg_temp.stop('old');
-select pg_temp.start('new', '', app => 'shop'), pg_temp.pass('1 min', 'new');
-select is(pg_temp.fired(), '', 'so does a schedule that a named application has removed');
+-- A definition that was never declared.
+select pg_temp.reset(), pg_temp.start('old', 'a');
+select report_schedules('unknown', '{q}', pg_temp.list('az', 'r')), pg_temp.stop('old');
+select pg_temp.pass('2 min', 'unknown');
+select is(pg_temp.fired(), 'aa', 'it keeps the schedule firing');
+select is(array(select name || queue from schedules), '{aq}', 'and changes nothing');
 
-select pg_temp.reset(), pg_temp.start('own', 'a', '{r}'), pg_temp.stop('own'), pg_temp.pass('1 s');
-select pg_temp.start('namesake', 'b'), pg_temp.pass('1 min', 'namesake');
-select is(pg_temp.fired(), 'ab', 'the service that has the queue is no successor');
+-- A definition that cannot be applied.
+select pg_temp.reset(), pg_temp.start('old', 'a', 'r'), pg_temp.start('new', 'a');
+select drop_queue('r');
+select lives_ok($$ select pg_temp.stop('new') $$);
+select pg_temp.pass('2 min', 'old');
+select is(pg_temp.fired(), '', 'the withdrawn definition does not fire');
+select alike(last_error, 'cannot apply the declared definition: no such queue%') from schedules;
+select is(pg_temp.found(), 'schedule fails');
+select create_queue('r'), pg_temp.pass('1 s', 'old');
+select is(array[queue, last_error], '{r,null}', 'the next report applies it') from schedules;
+select is(pg_temp.fired(), 'aa', 'no tick is lost');
 
-select pg_temp.reset(), pg_temp.start('own', 'a', '{q,r}'), pg_temp.stop('own');
-select pg_temp.pass('1 s'), pg_temp.start('namesake', ''), pg_temp.start('crm', 'b', app => 'crm');
-select pg_temp.pass('1 min', 'namesake', 'crm');
-select is(pg_temp.fired(), 'ab', 'nor is a service that only shares the queue');
-
--- A worker of the previous release calls only declare_schedules and report_worker.
-select pg_temp.reset(), pg_temp.start('new', '', app => 'django');
-select declare_schedules('django', pg_temp.list('a')), pg_temp.pass('1 s', 'new');
-select report_worker('previous', '{r}'), pg_temp.pass('20 s', 'new');
-select is(pg_temp.dormant(), '', 'such a worker counts as declaring everything');
-select pg_temp.pass('2 min', 'new'), pg_temp.fired();
-select report_worker('previous', '{r}'), report_schedules('new', '{q}');
-select is(pg_temp.fired(), 'aa', 'it loses no tick while it is silent');
-select report_worker('previous', '{r}', stopped => true), report_schedules('new', '{q}');
-select is(pg_temp.dormant(), 'a');
-select report_worker('unrelated', '{r}') from pg_temp.pass('1 s');
-select report_schedules('new', '{q}');
-select is(pg_temp.dormant(), 'a', 'a later worker does not revive it');
-
-select pg_temp.reset(), pg_temp.start('shop', 'a'), pg_temp.start('crm', 'a', '{r}', payload => 1);
-select pg_temp.pass('59 min', 'shop', 'crm'), pg_temp.fired();
+-- Findings.
+select pg_temp.reset(), pg_temp.start('old', 'a'), pg_temp.start('canary', 'a', 'r');
+select pg_temp.pass('59 min', 'old', 'canary');
 select is(pg_temp.found(), null);
-select pg_temp.pass('1 min', 'shop', 'crm');
+select pg_temp.pass('1 min', 'old', 'canary');
 select is(pg_temp.found(), 'conflicting schedule');
-select pg_temp.stop('crm'), pg_temp.start('renamed', 'b', '{r}', payload => 1);
-select is(pg_temp.found(), 'conflicting schedule', 'the stopped worker''s definition is in force');
-select declare_schedules('default:app', pg_temp.list('a'), force => true);
+select pg_temp.stop('canary');
+select is(pg_temp.found(), null);
+select pg_temp.pass('1 s'), schedule('a', 'q', every => '1 h'), pg_temp.pass('1 s', 'old');
+select is(pg_temp.found(), 'overwritten schedule');
+select pg_temp.start('restarted', 'a');
 select is(pg_temp.found(), null);
 
-select is(report_schedules('unknown', '{q}'), false);
+select is(report_schedules('absent', '{q}'), false);
 select throws_ok($$ select report_schedules(null, '{q}') $$, '22023');
+select throws_ok($$ select report_schedules('w', null) $$, '22023');
 select throws_ok($$ select report_schedules('w', '{q}', '{1}') $$, '22023');
+select throws_ok($$ select report_schedules('w', '{q}', stopped => null) $$, '22023');
 select throws_ok($$ select report_schedules('w', '{q}', every => '2 h') $$, '22023');
 
 select * from finish();

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(16);
+select plan(15);
 select create_queue('letters'), create_queue('stays');
 select create_queue('q', dead_letter_queue => 'letters', keep_done => '1 day');
 select throws_ok($$select _check_move('{q}')$$, 'JQ004');
@@ -13,10 +13,7 @@ create function pg_temp.declared(every text) returns text language sql as $$
     jsonb_build_object('name', 's', 'queue', 'q', 'every', every)], array['q'])
 $$;
 select pg_temp.declared('1 h'), pg_temp.declared('2 h');
-select declare_schedules('shared', '{}', '{q,stays}');
-select declare_schedules('old', array['{"name": "p", "queue": "q", "every": "1 h"}'::jsonb], '{q}');
-select pause_schedule('p');
-select declare_schedules('old', '{}', '{q}', prune => true);
+select pause_schedule('s');
 
 select job_id as done from enqueue('q', '1', options => '{"max_run_time": "1 h"}') \gset
 select ack(job_id, token) from claim('q', 'w');
@@ -35,19 +32,17 @@ select results_eq(format('select * from _delete_moved_queues(%L, %L, 7)', :'ids'
 select results_eq('select payload, reason from dead_jobs',
   $$values ('3'::jsonb, 'queue dropped')$$, 'a job that was not copied is kept');
 select is(array(select queue from queues), '{stays}');
-select is_empty(format('select from job_external_id union all select from schedule_owner
-  where state <> ''pruned''
+select is_empty(format('select from job_external_id union all select from schedule_definition
   union all select from job_error where job_id <> %s union all select from run_limit', :failed));
-select is(array(select application from schedule_declaration), '{shared}');
-select is_empty('table pruned_pause');
+select is_empty('table declared_schedule');
 select is(array(select job_moved_to(unnest(array[:done, :failed, :live, :other]))), '{7,7,7,null}');
 
 select create_queue('q');
 select _import_schedules(:'schedules');
-select is(pg_temp.declared('1 h'), 'refused', 'the replaced list is still an older one');
 select is(pg_temp.declared('2 h'), 'unchanged');
-select schedule('p', 'q', every => '1 h');
-select is(array(select name from schedules where paused), '{p}', 'a pruned schedule stays paused');
+select report_schedules('w', '{q}', array['{"name": "s", "queue": "q", "every": "1 h"}'::jsonb]);
+select is(every, '1 h', 'a report can restore the earlier definition') from schedules;
+select is(array(select name from schedules where paused), '{s}');
 
 set local test.ahead = '31 days';
 select _record_moved_jobs(array(select generate_series(1000001, 1050000, 2)::bigint), 3);
