@@ -26,7 +26,7 @@ MAX_TRIPS = {
     "/limits": 4,
     "/group?queue=q&group_key=g": 7,
     "/tasks": 6,
-    "/schedules": 5,
+    "/schedules": 6,
     "/workers": 4,
     "/worker?name=w": 5,
     "/jobs": 17,

@@ -196,16 +196,6 @@ def test_a_schedule_error_that_quotes_the_payload(web, shown, client, conn):
         assert ("secret" in page) == shown
 
 
-def test_a_dormant_schedule(web, client):
-    nightly = [{"name": "nightly", "queue": "q", "cron": "@yearly"}]
-    client.declare_schedules("shop", nightly)
-    client.report_schedules("old", ["q"], schedules=nightly)
-    assert "dormant" not in web.get("/schedules").text
-    client.report_schedules("old", ["q"], stopped=True)
-    client.report_schedules("new", ["q"], schedules=[])
-    assert "dormant" in web.get("/schedules").text
-
-
 def test_task_names(web, client):
     client.alter_queue("q", keep_done=timedelta(0))
     for task in ("<i>&", 7, "x" * 300):

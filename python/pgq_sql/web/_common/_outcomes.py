@@ -62,6 +62,10 @@ _MESSAGES = {
         "Nothing was changed: the limit is already paused for at least as long."
     ),
     "limit resumed": "The limit was resumed.",
+    "schedule paused": "The schedule was paused.",
+    "schedule resumed": "The schedule was resumed.",
+    "schedule deleted": "The schedule was deleted.",
+    "schedule not dormant": "Nothing was changed: the schedule is declared again, or is gone.",
     "no change": "Nothing was changed.",
 }
 _RETRYING_MESSAGES = _MESSAGES | {"promoted": "{jobs} now due for a retry."}
