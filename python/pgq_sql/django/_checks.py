@@ -151,12 +151,22 @@ def setting_faults() -> Iterator[str]:
         yield f'PGQ["DATABASE"] is {current.database!r}, which is not a key of DATABASES'
     if not isinstance(current.schema, str) or not 0 < len(current.schema.encode()) < 64:
         yield f'PGQ["SCHEMA"] must be a name of 1 to 63 bytes, not {current.schema!r}'
+    yield from _application_faults(current.application)
     modules = [] if current.task_modules is None else current.task_modules
     if not isinstance(modules, list | tuple) or not all(isinstance(one, str) for one in modules):
         yield f'PGQ["TASK_MODULES"] must be a list of module names, not {modules!r}'
     yield from _queue_faults(current.queues)
     yield from _limit_faults(current.limits)
     yield from _dashboard_faults(current.dashboard)
+
+
+def _application_faults(name: Any) -> Iterator[str]:
+    if name is None:
+        return
+    if not isinstance(name, str) or not 0 < len(name.encode()) <= 200:
+        yield f'PGQ["APPLICATION"] must be a name of 1 to 200 bytes, not {name!r}'
+    elif name == "django" or name.startswith("default:"):
+        yield f'PGQ["APPLICATION"] is {name!r}, which counts as no name; choose another'
 
 
 def _queue_faults(queues: Any) -> Iterator[str]:

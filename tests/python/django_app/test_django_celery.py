@@ -216,7 +216,7 @@ with transaction.atomic():
 assert schedules() == [("report 1", "0 8 * * *", "Europe/Berlin")], schedules()
 
 client.run_schedule("report 1")
-tasks.worker(prune_schedules=True).run(until_idle=True)
+tasks.worker().run(until_idle=True)
 assert len(schedules()) == 1
 
 browser.post("/shop/report/", {"action": "delete_selected", "_selected_action": 1, "post": "yes"})

@@ -47,6 +47,22 @@ def test_declared_schedules(project, client, worker, zone):
     assert zones(client) == expected
 
 
+@pytest.mark.parametrize("worker", WORKERS)
+def test_a_report_names_the_declared_definition_and_the_application(project, conn, worker):
+    project.write("settings.py", 'TIME_ZONE, PGQ = "Asia/Tokyo", {"APPLICATION": "shop"}')
+    project.write("shop/tasks.py", TASKS)
+
+    project.script(IMPORTS + WORKERS[worker])
+
+    # With another hash, the database would not know that the worker has this definition.
+    reported = conn.execute("""
+        select d.schedule, d.application, r.application
+        from pgq_sql.declared_schedule d
+        join pgq_sql.schedule_report r
+          on decode(r.schedules ->> d.schedule, 'base64') = d.digest""")
+    assert set(reported) == {(one, "shop", "shop") for one in ("declared", "own zone", "interval")}
+
+
 def test_schedules_that_are_created_at_run_time(project, client):
     project.write("settings.py", 'TIME_ZONE = "Asia/Tokyo"')
     project.write("shop/tasks.py", TASKS)
