@@ -1,4 +1,4 @@
-"""The schedules and queues that a worker declares at start-up, also during a rollout."""
+"""The schedules and queues that a worker declares at start-up."""
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
@@ -10,7 +10,6 @@ from psycopg.conninfo import make_conninfo
 from pgq_sql import (
     Client,
     InvalidArgument,
-    InvalidState,
     NotAllowed,
     QueueNotFound,
     Schedule,
@@ -63,57 +62,17 @@ def findings(client):
     return [one.finding for one in client.doctor() if "schedule" in one.finding]
 
 
-def test_a_named_application_cannot_change_the_schedule_of_another(start, conn):
+def test_without_live_workers_the_last_start_applies(start, conn):
+    for cron in (OLD, NEW, OLD):
+        assert start({"a": cron}) == {}
+        assert stored(conn) == {"a": cron}
+
+
+def test_taking_the_schedule_of_a_stopped_service_is_reported(start, client, conn):
     start({"a": OLD}, name="shop")
-    start({"a": OLD}, name="renamed shop")
-    with pytest.raises(InvalidState, match='"a" belongs to application "renamed shop"'):
-        start({"a": NEW, "b": NEW}, name="crm")
-    assert stored(conn) == {"a": OLD}
-    start({"a": NEW}, name="crm", force_schedules=True)
+    assert "belonged to another service" in start({"a": NEW}, name="crm")["a"]
     assert stored(conn) == {"a": NEW}
-
-
-@pytest.mark.parametrize("default", [None, "django"])
-def test_a_default_name_owns_no_schedule(start, conn, default):
-    for hour, name in enumerate([default, "shop", default]):
-        start({"a": f"0 {hour} 29 2 *"}, name=name)
-        assert stored(conn) == {"a": f"0 {hour} 29 2 *"}
-
-
-def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):
-    old = {"changed": OLD, "removed": OLD, "same": OLD}
-    new = {"changed": NEW, "added": NEW, "same": OLD}
-    start(old)
-    start(new, prune_schedules=True)
-    warnings = start(old)
-    assert set(warnings) == {"changed", "removed"}
-    assert warnings.pop("removed").startswith("reverted")
-    assert all("--force-schedules" in text for text in warnings.values())
-    assert stored(conn) == old | new
-    assert "refused schedules" in findings(client)
-    assert start(new) == {}
-    start(old, prune_schedules=True, force_schedules=True)
-    assert stored(conn) == old
-
-
-@pytest.mark.parametrize("part", ["payload", "headers"])
-def test_volatile_values_do_not_make_an_old_list_new(client, conn, part):
-    def declare(names, value, **options):
-        schedules = [{"name": n, "queue": "q", "cron": OLD, part: {"v": value}} for n in names]
-        rows = client.declare_schedules("app", schedules, prune=True, **options)
-        return [row.outcome for row in rows]
-
-    declare("a", 1)
-    assert declare("a", 2) == ["payload updated"]
-    assert declare("a", 1) == ["refused"]
-    conn.execute(
-        "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '1 h'::interval"
-    )
-    assert declare("ab", 3) == ["updated", "created"]
-    assert declare("a", 1) == declare("a", 4) == ["refused", "refused"]
-    assert findings(client) == ["refused schedules"]
-    assert declare("a", 5, force=True) == ["reverted", "pruned"]
-    assert findings(client) == []
+    assert findings(client) == ["conflicting schedule"]
 
 
 def test_errors_name_the_missing_capability(as_role, client):
@@ -138,35 +97,13 @@ def test_errors_name_the_missing_capability(as_role, client):
     )
 
 
-def test_later_rollback_applies_with_a_warning(start, conn):
-    start({"a": OLD})
-    start({"a": NEW})
-    conn.execute(
-        "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '1 h'::interval"
-    )
-    assert start({"a": OLD})["a"].startswith("reverted")
-    assert stored(conn) == {"a": OLD}
-
-
-def test_direct_call_is_noticed_and_never_pruned(start, client, conn):
+def test_a_worker_undoes_a_direct_call_only_for_its_own_schedules(start, client, conn):
     start({"a": OLD, "b": OLD})
-    client.schedule("a", "q", cron=NEW)
-    assert findings(client) == ["overwritten schedule"]
-    assert "changed by hand" in start({"a": OLD}, prune_schedules=True)["a"]
-    client.schedule("b", "q", cron=OLD)
+    for name in "ab":
+        client.schedule(name, "q", cron=NEW)
+    assert "changed by hand" in start({"a": OLD})["a"]
+    assert stored(conn) == {"a": OLD, "b": NEW}
     assert findings(client) == []
-    client.unschedule("a")
-    client.schedule("a", "q", cron=NEW)
-    assert start({}, prune_schedules=True) == {}
-    assert stored(conn) == {"a": NEW, "b": OLD}
-
-
-def test_old_worker_with_other_queues_is_refused(client, conn):
-    client.create_queue("r")
-    for queues, cron in (["q"], OLD), (["q", "r"], NEW), (["q"], OLD):
-        schedules = [Schedule("a", "q", cron=cron)]
-        Worker(client, dict.fromkeys(queues, print), schedules=schedules).run(until_idle=True)
-    assert stored(conn) == {"a": NEW}
 
 
 def test_declared_schedule_equals_a_direct_call(client):

@@ -6,8 +6,9 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, Schedule, Worker
+from pgq_sql.worker._services import _reporter
 from support.postgres.servers import wait_until
-from support.worker.workers import running
+from support.worker.workers import SECOND, running
 
 NEVER = "0 0 29 2 *"
 
@@ -32,16 +33,16 @@ def test_a_renamed_schedule_is_dormant_until_a_rollback(client, options):
             wait_until(lambda: dormancy(client) == {"bill": False, "billing": False})
 
 
-def test_a_worker_without_other_capabilities_prunes_only_dormant_schedules(client, as_role):
+def test_a_worker_without_other_capabilities_makes_only_declared_schedules_dormant(client, as_role):
     client.schedule("manual", "q", cron=NEVER)
     info = as_role("worker").info
     with (
         Client(make_conninfo(info.dsn, password=info.password)) as limited,
-        running(worker(limited, prune_schedules=True)),
+        running(worker(limited)),
     ):
         with running(worker(client, "bill")):
             wait_until(lambda: dormancy(client) == {"bill": False, "manual": False})
-        wait_until(lambda: dormancy(client) == {"manual": False})
+        wait_until(lambda: dormancy(client) == {"bill": True, "manual": False})
 
 
 def test_a_worker_resends_a_list_that_the_database_has_lost(client, conn):
@@ -51,17 +52,14 @@ def test_a_worker_resends_a_list_that_the_database_has_lost(client, conn):
         wait_until(lambda: conn.execute(lists).rowcount)
 
 
-def test_doctor_reports_a_definition_that_no_live_worker_has(client, conn):
-    def service(payload):
-        schedule = Schedule("clean", "q", cron=NEVER, payload=payload, headers={"zone": "é"})
-        return Worker(client, {"q": print}, schedules=[schedule])
+@pytest.mark.parametrize("unused", ["_EARLIEST_RENEWAL", "_LATEST_RENEWAL"])
+def test_without_reports_a_poll_or_a_timer_renews_the_schedules(client, conn, monkeypatch, unused):
+    def deadline():
+        return conn.execute("select max(silent_at) from pgq_sql.schedule_report").fetchone()[0]
 
-    def conflicts(workers):
-        age = "update pgq_sql.schedule_report set first_seen_at = now() - interval '2 hours'"
-        wait_until(lambda: conn.execute(age).rowcount == workers)
-        return [one.subject for one in client.doctor() if one.finding == "conflicting schedule"]
-
-    with running(service("shop")):
-        assert conflicts(1) == []
-        service("crm").run(until_idle=True)
-        assert conflicts(2) == ['schedule "clean"']
+    monkeypatch.setattr(_reporter, unused, 1000)
+    with running(worker(client, "bill", report_interval=None, poll_interval=SECOND)):
+        wait_until(deadline)
+        first = deadline()
+        wait_until(lambda: deadline() > first)
+        assert client.list_workers() == []

@@ -95,9 +95,9 @@ def test_idle_worker_lets_the_database_sleep(
         assert kill(conn)
         wait_until(lambda: not proxy.connections, WAIT_TIMEOUT)
         client.enqueue("q")
-        # No thread with a timer of its own is left to use the database.
+        # Only the reporter has a timer, for the case that the worker is too busy to poll.
         names = {thread.name for thread in set(threading.enumerate()) - earlier}
-        assert not names & {"pgq-listener", "pgq-reporter", "pgq-sweeper"}
+        assert not names & {"pgq-listener", "pgq-sweeper"}
         assert (proxy.count(""), proxy.connections) == (statements, 0)
         assert started.worker.health().ready
         dispatcher.wake(["q"])  # in place of the end of the poll interval

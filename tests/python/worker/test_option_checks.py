@@ -21,17 +21,7 @@ def logged(caplog):
     return [one.getMessage() for one in caplog.records if one.levelno >= logging.WARNING]
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "listen",
-        "find_shard",
-        "create_queues",
-        "prune_schedules",
-        "force_schedules",
-        "announce_stop",
-    ],
-)
+@pytest.mark.parametrize("name", ["listen", "find_shard", "create_queues", "announce_stop"])
 def test_a_flag_of_another_type_is_rejected(client, name):
     with pytest.raises(TypeError, match=f"{name} must be True or False, not str"):
         Worker(client, {"q": id}, **{name: "false"})
