@@ -213,3 +213,21 @@ def test_a_restore_follows_a_renamed_role(database, conn, admin, as_role, role, 
         False,
         True,
     ]
+
+
+def test_a_restore_keeps_the_definitions_of_schedules(database, conn, target, empty_database, dump):
+    conn.execute("select pgq_sql.create_queue('q')")
+    for worker in ("old", "new"):
+        conn.execute(
+            """select pgq_sql.declare_schedules('shop', list),
+              pgq_sql.report_schedules(%(worker)s, '{q}', list, 'shop', every => '1 hour')
+            from (select array[jsonb_build_object(
+              'name', 's', 'queue', 'q', 'cron', '@yearly', 'payload', %(worker)s::text)]) l (list)
+            """,
+            {"worker": worker},
+        )
+    dump(database)(empty_database)
+    payload = "select payload from pgq_sql.schedules"
+    assert target.execute(payload).fetchall() == [("new",)]
+    target.execute("select pgq_sql.report_schedules('new', '{q}', stopped => true)")
+    assert target.execute(payload).fetchall() == [("old",)]

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from pgq_sql._schema import _install
 from support.install.install_methods import NEWEST
 from support.install.upgrade import column, migrate, script, value
 from support.postgres.servers import wait_for_lock
@@ -148,6 +149,16 @@ def test_the_upgrade_names_the_pruned_schedules_whose_pauses_end(old):
     assert [text for text in warnings if 'paused when they were pruned: "a", "b".' in text]
     assert declare(old, "shop", listed("a")) == ["created"]
     assert value(old, "select paused from schedules") is False
+
+
+def test_the_upgrade_of_a_renamed_schema_copies_the_definitions(old, old_database):
+    start(old, "old", "shop", listed("s"))
+    old.execute("update schedule_report set silent_at = 'infinity'")
+    old.execute("alter schema pgq_sql rename to renamed; set search_path = renamed")
+    _install.migrate(old_database, schema="renamed")
+    start(old, "new", "shop", listed("s", payload=1))
+    stop(old, "new")
+    assert value(old, "select payload from schedules") == 0
 
 
 CALLS = {

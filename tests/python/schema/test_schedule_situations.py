@@ -2,6 +2,7 @@
 
 Each situation is a list of steps on a test clock. Times are minutes after midnight, and a schedule
 ticks every ten minutes unless it says otherwise. `b@20` is a job of definition `b` for minute 20.
+tests/python/router/test_move.py has the move to another shard.
 """
 
 import json
@@ -11,6 +12,7 @@ from itertools import count
 import psycopg
 import pytest
 
+from support.install.install_methods import pgq
 from support.postgres.sql import scalar
 
 MIDNIGHT = 4102444800
@@ -415,3 +417,20 @@ def test_the_ticks_that_fire(opened, situation):
         for method, arguments in steps:
             method(world, *arguments)
         assert " ".join(job for (job,) in conn.execute(JOBS)) == expected
+
+
+APP = """
+from pgq_sql import Client
+from pgq_sql.tasks import Tasks
+
+tasks = Tasks(Client())
+report = tasks.task("report", queue="q")(lambda: None)
+tasks.schedule(report.prepare(), name="s", cron="@daily")
+"""
+
+
+def test_pgq_migrate_declares_no_schedule(database, conn, tmp_path):
+    (tmp_path / "scheduling_app.py").write_text(APP)
+    pgq(database, "migrate", "scheduling_app:tasks", cwd=tmp_path)
+    assert scalar(conn, "select array(select queue from pgq_sql.queues)") == ["q"]
+    assert scalar(conn, "select count(*) from pgq_sql.schedules") == 0
