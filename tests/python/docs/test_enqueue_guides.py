@@ -189,6 +189,8 @@ def test_a_schedule_after_ten_failed_ticks(client, conn, app, name, period, runs
     run_python("schedules.md", app)
     app["tasks"].worker(schedules=app["SCHEDULES"]).run(until_idle=True)
     conn.execute("select pgq_sql.unschedule(name) from pgq_sql.schedules where name <> %s", [name])
+    # The claims below stand for that worker. Without it, only one job would wait at a time.
+    conn.execute("update pgq_sql.schedule_report set stopped = false, silent_at = '2031-01-01'")
 
     for tick in range(1, 11):
         set_clock(conn, start, tick * period)
