@@ -19,10 +19,14 @@ declare
 begin
   select * into before from schedule s where s.name = updated.name;
   -- Only the definitions are compared.
-  select before.changed_at, before.paused, before.tick_at, before.due_at, before.last_run_at,
-    before.last_job_id, before.last_skip_at, before.last_error
-  into updated.changed_at, updated.paused, updated.tick_at, updated.due_at, updated.last_run_at,
-    updated.last_job_id, updated.last_skip_at, updated.last_error;
+  updated.changed_at := before.changed_at;
+  updated.paused := before.paused;
+  updated.tick_at := before.tick_at;
+  updated.due_at := before.due_at;
+  updated.last_run_at := before.last_run_at;
+  updated.last_job_id := before.last_job_id;
+  updated.last_skip_at := before.last_skip_at;
+  updated.last_error := before.last_error;
   if updated is not distinct from before and options is not distinct from (
     select o.options from schedule_option o where o.schedule = updated.name)
     and not _is_paused_by_import(before)
