@@ -36451,8 +36451,10 @@ begin
       as other_application
   into workers
   from _schedule_declarers(name, clock) w;
-  if workers.other_application is not null
-    and application is distinct from declared.first_application
+  -- The service that had it first may only now have got a name, and then its queues identify it.
+  if workers.other_application is not null and not coalesce(
+    application = declared.first_application, queues collate "C" && _queues_of_service(declared),
+    false)
   then
     raise exception 'schedule "%" belongs to application "%"', name, workers.other_application
       using errcode = 'JQ004',
@@ -42285,7 +42287,7 @@ comment on function _limits_of_queues is 'Private: returns the sorted names of t
 -- _lock_for_move: locks the schedules, the live and dead jobs and the named limits of queues, and
 -- returns the jobs.
 --
--- Locks:  the rows of schedule, dead_job, job and named_limit.
+-- Locks:  the rows of declared_schedule, schedule, dead_job, job and named_limit.
 -- Notes:  A tick, or a change or pause of a limit, after this call would be missing from the copy.
 --         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])
@@ -42295,13 +42297,17 @@ volatile
 set search_path from current
 as $$
 declare
+  queue_names constant text[] := array(
+    select q.name from queue q where q.id = any (queue_ids) and q.current);
   ids bigint[];
   digests bigint[];
 begin
-  perform from schedule s
-  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
-  order by s.name
+  -- The move deletes these rows later, and a starting worker locks them before the schedules.
+  perform from declared_schedule d
+  where d.schedule in (select s.name from schedule s where s.queue = any (queue_names))
+  order by d.schedule
   for update;
+  perform from schedule s where s.queue = any (queue_names) order by s.name for update;
   with dead as (
     select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
     from dead_job d

@@ -41,8 +41,10 @@ begin
       as other_application
   into workers
   from _schedule_declarers(name, clock) w;
-  if workers.other_application is not null
-    and application is distinct from declared.first_application
+  -- The service that had it first may only now have got a name, and then its queues identify it.
+  if workers.other_application is not null and not coalesce(
+    application = declared.first_application, queues collate "C" && _queues_of_service(declared),
+    false)
   then
     raise exception 'schedule "%" belongs to application "%"', name, workers.other_application
       using errcode = 'JQ004',

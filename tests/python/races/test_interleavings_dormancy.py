@@ -107,6 +107,17 @@ def test_deleting_an_overwritten_schedule_does_not_deadlock_with_a_declaration(s
     assert call.end() == "created"
 
 
+def test_a_move_does_not_deadlock_with_a_declaration(stage):
+    stage.select(STOP_OLD)
+    mover, starter = stage.session(), stage.session()
+    with mover.transaction(force_rollback=True):
+        run_step(mover, "count(*) from _lock_for_move(array(select id from queue))")
+        call = Call(starter, f"select {DECLARE}")
+        wait_for_lock(stage.conn, starter.info.backend_pid)
+        run_step(mover, "_delete_moved_schedules('{q}')")
+    assert call.end() == "unchanged"
+
+
 def test_a_later_revival_keeps_the_ticks_that_a_restart_has_kept(stage):
     ticked = [(1, "ready", 0, 0)]
     later = late(SCHEDULE)

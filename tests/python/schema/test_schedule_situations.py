@@ -310,6 +310,10 @@ SITUATIONS = {
     "a named service waits for an unnamed one, also after a restart": (
         start("first", A) + start("second", crm(IN_P)) + start("second 2", crm(IN_P)) + at(10),
         "a@10"),
+    "a named service waits for an unnamed one, which then gets a name": (
+        start("first", A) + start("second", crm(IN_P)) + start("named", shop(B)) + at(10)
+        + stop("first") + refused("second 2", crm(IN_P)) + at(20),
+        "b@10 b@20"),
     "a release renames its queues": (rollout(A, IN_P) + doctor_finds(), "a@10 a@20 p@30"),
     "a release names its application": (rollout(A, shop(B)) + doctor_finds(), "a@10 b@20 b@30"),
     "a release names its application, and the next removes the queue": (

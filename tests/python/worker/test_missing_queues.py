@@ -116,3 +116,13 @@ def test_a_shard_gets_no_queue_that_may_belong_to_another(client, conn):
     conn.execute("select pgq_sql.set_shard(1)")
     application(client).worker(["q"]).run(until_idle=True)
     assert (set(attempts(conn)), schedules(conn)) == ({"q"}, {"early"})
+
+
+def test_a_schedule_that_now_names_a_queue_of_another_shard_stops_on_this_one(client, conn):
+    conn.execute("select pgq_sql.set_shard(1)")
+    before = Tasks(client)
+    before.schedule(before.task("plain", queue="q")(noop).prepare(), name="late", cron=YEARLY)
+    before.worker(["q"]).run(until_idle=True)
+
+    application(client).worker(["q"]).run(until_idle=True)
+    assert [one.name for one in client.list_schedules() if one.dormant_since] == ["late"]
