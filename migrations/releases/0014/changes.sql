@@ -1859,6 +1859,7 @@ begin
 
   -- 1. Compare it with the definitions of the live workers.
   select bool_or(w.seen = stored.seen) as agree, bool_or(w.seen <> stored.seen) as differ,
+    bool_or(w.seen > stored.seen) as have_later,
     bool_or(w.seen <> stored.seen
       and not _is_same_service(application, queues, w.application, w.queues)) as conflict,
     min(w.application) filter (where w.seen <> stored.seen and w.application <> application)
@@ -1880,7 +1881,8 @@ begin
   -- 2. Reports decide between workers, so a script changes nothing that they declare.
   if workers.differ and declared.digest <> stored.digest then
     perform _checked_definition(definition);
-    return case when workers.conflict then 'conflict' else 'deferred' end;
+    return case when workers.conflict then 'conflict'
+      when workers.have_later then 'superseded' else 'deferred' end;
   end if;
 
   -- 3. Otherwise the definition applies.
@@ -1989,7 +1991,7 @@ declare
   names constant text[] := array(
     select s.name from schedule s where s.queue = any (queues) order by s.name);
 begin
-  perform unschedule(n) from unnest(names) n;
+  perform _delete_schedule(n) from unnest(names) n;
 end
 $$;
 
@@ -8625,7 +8627,8 @@ begin
   return query
   select d.schedule,
     case when rival.is_other_service
-      then 'live workers of different services declare it differently'
+      then format('live workers of different services declare it differently, and the '
+        'definition for queue "%s" applies', s.queue)
       when taken.is_taken then format('application "%s" had it first, and another has changed it',
         d.first_application)
       else 'live workers have declared it differently for an hour' end,
@@ -10536,10 +10539,11 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `overwritten`: The schedule came from `schedule` or an import, and is now as declared.
 - `taken over`: The schedule is as declared. It belonged to another service, which has no live
   worker that declares it.
-- `deferred`: Live workers declare another definition. This one is stored, and the schedule does not
-  change before a worker reports it.
+- `deferred`: Live workers declare an earlier definition. This one applies when a worker reports it.
+- `superseded`: Live workers declare a definition that was first seen later. This one applies when
+  they have gone and a worker reports it.
 - `conflict`: A live worker of another service declares another definition. The schedule stays with
-  the service that had it first.
+  its current service, unless the caller is the named application that had it first.
 - `undeclared`: The application declared the schedule last, but no longer lists it.
 - `pruned`: Such a schedule was deleted because of `prune`.
 
@@ -12780,6 +12784,12 @@ as $$
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
+  perform from declared_schedule d
+  where d.schedule = name collate "C" and _is_live_declarer(d.instance, _now());
+  if found then
+    raise warning 'live workers declare schedule "%", so it returns when one of them restarts', name
+      using errcode = '01JQ1', hint = 'Remove it from the code, or pause it instead.';
+  end if;
   return _delete_schedule(name);
 end
 $$;

@@ -35,6 +35,7 @@ begin
 
   -- 1. Compare it with the definitions of the live workers.
   select bool_or(w.seen = stored.seen) as agree, bool_or(w.seen <> stored.seen) as differ,
+    bool_or(w.seen > stored.seen) as have_later,
     bool_or(w.seen <> stored.seen
       and not _is_same_service(application, queues, w.application, w.queues)) as conflict,
     min(w.application) filter (where w.seen <> stored.seen and w.application <> application)
@@ -56,7 +57,8 @@ begin
   -- 2. Reports decide between workers, so a script changes nothing that they declare.
   if workers.differ and declared.digest <> stored.digest then
     perform _checked_definition(definition);
-    return case when workers.conflict then 'conflict' else 'deferred' end;
+    return case when workers.conflict then 'conflict'
+      when workers.have_later then 'superseded' else 'deferred' end;
   end if;
 
   -- 3. Otherwise the definition applies.

@@ -76,10 +76,11 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `overwritten`: The schedule came from `schedule` or an import, and is now as declared.
 - `taken over`: The schedule is as declared. It belonged to another service, which has no live
   worker that declares it.
-- `deferred`: Live workers declare another definition. This one is stored, and the schedule does not
-  change before a worker reports it.
+- `deferred`: Live workers declare an earlier definition. This one applies when a worker reports it.
+- `superseded`: Live workers declare a definition that was first seen later. This one applies when
+  they have gone and a worker reports it.
 - `conflict`: A live worker of another service declares another definition. The schedule stays with
-  the service that had it first.
+  its current service, unless the caller is the named application that had it first.
 - `undeclared`: The application declared the schedule last, but no longer lists it.
 - `pruned`: Such a schedule was deleted because of `prune`.
 

@@ -13,7 +13,8 @@ begin
   return query
   select d.schedule,
     case when rival.is_other_service
-      then 'live workers of different services declare it differently'
+      then format('live workers of different services declare it differently, and the '
+        'definition for queue "%s" applies', s.queue)
       when taken.is_taken then format('application "%s" had it first, and another has changed it',
         d.first_application)
       else 'live workers have declared it differently for an hour' end,

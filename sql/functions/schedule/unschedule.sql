@@ -1,7 +1,7 @@
 -- unschedule: deletes a schedule but not its jobs.
 --
 -- Locks:  as _delete_schedule.
--- Raises: 22023 for null.
+-- Raises: 22023 for null; the warning 01JQ1.
 create or replace function unschedule(name text)
 returns boolean
 language plpgsql
@@ -12,6 +12,12 @@ as $$
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
+  perform from declared_schedule d
+  where d.schedule = name collate "C" and _is_live_declarer(d.instance, _now());
+  if found then
+    raise warning 'live workers declare schedule "%", so it returns when one of them restarts', name
+      using errcode = '01JQ1', hint = 'Remove it from the code, or pause it instead.';
+  end if;
   return _delete_schedule(name);
 end
 $$;

@@ -1,6 +1,6 @@
 -- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
 --
--- Locks:  as unschedule.
+-- Locks:  as _delete_schedule.
 create or replace function _delete_moved_schedules(queues text[])
 returns void
 language plpgsql
@@ -12,6 +12,6 @@ declare
   names constant text[] := array(
     select s.name from schedule s where s.queue = any (queues) order by s.name);
 begin
-  perform unschedule(n) from unnest(names) n;
+  perform _delete_schedule(n) from unnest(names) n;
 end
 $$;

@@ -37,6 +37,18 @@ def test_a_dormant_schedule(database, client):
     (row,) = pgq_json(database, "schedules")
     assert row["dormant_since"]
     assert row["next_run_at"] is None
+    client.pause_schedule("nightly")
+    assert pgq(database, "schedules").out.rstrip().endswith("paused, dormant")
+    assert "returns" not in pgq(database, "schedules", "remove", "nightly").err
+
+
+def test_removing_a_schedule_of_live_workers_warns(database, client):
+    nightly = [{"name": "nightly", "queue": "q", "cron": "@yearly"}]
+    client.declare_schedules("shop", nightly)
+    client.report_schedules("w", ["q"], schedules=nightly)
+    assert (
+        "returns when one of them restarts" in pgq(database, "schedules", "remove", "nightly").err
+    )
 
 
 def test_every_option(database, client):

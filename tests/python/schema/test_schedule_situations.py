@@ -209,7 +209,7 @@ SITUATIONS = {
     "rolling change": (rollout(A, B), "a@10 b@20 b@30"),
     "rolling change, an old worker restarts": (
         start("old", A) + start("new", B) + stop("old") + start("restarted", A)
-        + outcome_is("deferred") + at(10),
+        + outcome_is("superseded") + at(10),
         "b@10"),
     "rolling addition": (rollout(NOTHING, A), "a@20 a@30"),
     "rolling addition, an old worker restarts": (

@@ -159,7 +159,7 @@ def test_without_both_names_a_second_service_starts_and_waits(
             later.enter_context(live(release(3, application=second, queue="r")))
             fires(30)
             (error,) = messages(caplog.records, logging.ERROR)
-            assert error.startswith("schedule clean: a worker of another service")
+            assert error.startswith("schedule clean: a worker with other queues")
             assert conflicts(client) == ['schedule "clean"']
         fires(3)
 

@@ -92,7 +92,7 @@ def _find(client: Client, name: str) -> ScheduleState:
 
 def _note(row: ScheduleState) -> str:
     if row.dormant_since:
-        return "dormant"
+        return "paused, dormant" if row.paused else "dormant"
     if row.paused:
         return "paused"
     ran, skipped = row.last_run_at, row.last_skip_at
