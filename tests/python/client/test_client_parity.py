@@ -47,6 +47,9 @@ def test_arguments_have_the_same_names():
     functions = {name: list(function.arguments) for name, function in FUNCTIONS.items()}
     functions["pause_queue"] = functions.pop("pause_queue_until")
     functions["change_jobs"] += ["run_at", "delay"]
+    # SQL ignores these arguments.
+    functions["declare_schedules"].remove("force")
+    functions["report_schedules"].remove("prune")
     for name, arguments in methods().items():
         # test_option_declarations.py checks the keywords that become keys of `options`.
         keywords = OPTIONS.keys() - functions[name] if "options" in arguments else set()
