@@ -263,8 +263,8 @@ set local pgq_install.added_functions = '{
 "_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
 "_bucket_is_free(bigint,timestamp with time zone)",
 "_bucket_lock_key(bigint,timestamp with time zone)", "_budget()", "_budget_is_per_queue(integer)",
-"_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_can_replay(jsonb)",
-"_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
+"_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_caller_has(text)",
+"_can_replay(jsonb)", "_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
 "_cancel_dependent(job,bigint)", "_cancel_if_queued(bigint)", "_cancel_locked(bigint[])",
 "_cancel_subtree(bigint,boolean)", "_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
 "_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])",
@@ -380,8 +380,8 @@ set local pgq_install.added_functions = '{
 "_forget_counted_starts(bigint,boolean)", "_forget_lost_jobs()",
 "_forget_old_declarations(timestamp with time zone)", "_forward_external_ids(bigint,bigint)",
 "_forward_side_rows(bigint,bigint,boolean)", "_forward_steps(bigint,bigint,integer)",
-"_free_slots(queue,text)", "_free_tenant_slots(bigint[])", "_function_findings()",
-"_function_hashes()", "_granted_privileges()",
+"_free_slots(queue,text)", "_free_tenant_slots(bigint[])", "_frequent_attempts()",
+"_function_findings()", "_function_hashes()", "_granted_privileges()",
 "_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_group_cursors(bigint)", "_group_findings()", "_group_is_blocked(bigint,text)",
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
@@ -712,13 +712,13 @@ set local pgq_install.added_functions = '{
 "ack_many(bigint[],bigint[],jsonb[])",
 "alter_group_limits(text,text,integer,integer,interval,text[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
-"announce_stop(bigint[],bigint[])", "begin_action(text)", "begin_step(bigint,bigint)",
-"blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
-"change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
-"child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
-"claim_group(text,text,integer,interval)", "count_children(bigint[])",
-"count_dead_by_error(text,integer)", "count_dead_letters(text,integer)", "count_jobs(text,text)",
-"count_matching(jsonb,integer)", "count_matching_by_error(jsonb,integer)",
+"announce_stop(bigint[],bigint[])", "apply_task_options(bigint[],bigint[],jsonb)",
+"begin_action(text)", "begin_step(bigint,bigint)", "blocked_groups()", "cancel(bigint,boolean)",
+"cancel_tree(bigint)", "change_jobs(text,jsonb,text,integer,boolean,boolean)",
+"child_counts(bigint[])", "child_results(bigint)", "claim(text,text,integer,interval)",
+"claim_delay_ms(text,integer)", "claim_group(text,text,integer,interval)",
+"count_children(bigint[])", "count_dead_by_error(text,integer)", "count_dead_letters(text,integer)",
+"count_jobs(text,text)", "count_matching(jsonb,integer)", "count_matching_by_error(jsonb,integer)",
 "count_retrying_by_error(jsonb,integer)", "count_substates(text,integer)", "crashing_jobs()",
 "create_limit(text,bigint,interval)",
 "create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
@@ -939,7 +939,8 @@ set local pgq_install.added_relations = '{
 {stopping_lease,588ce966ab4671f30fa57ee2429a2a4b}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
 {subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
 {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
-{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
+{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f},
+{task_options_from,0c2414b1728ed64db838a18f8c15e27f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
 {throttle,76edca3d6ecc2aa3f02f1dc88fae6b27}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
 {timeline,763e8f444e50332f3b56dc226bc3872c}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
 {workers,a35d8565dafc7b5143475f087f92be6e}}';
@@ -3018,6 +3019,16 @@ create sequence last_sweep minvalue -9223372036854775807 start 0;
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
 
+-- task_options_from: the time of the upgrade to release 0014, in microseconds of Unix time, or 0
+-- if the installation began with that release or a later one.
+--
+-- Older jobs and schedules do not record that their caller has removed an option of their task, so
+-- apply_task_options leaves them alone. Marking each of them would rewrite the table job.
+create sequence task_options_from minvalue 0;
+
+comment on sequence task_options_from is
+  'apply_task_options skips the jobs and schedules from before this time. Written by the upgrade.';
+
 -- sweep_cursor: the id of the queue after which the next sweep starts, or 0 to start a new pass
 -- over the queues. The value is negated if a task has reached its limit in the current pass.
 -- Only _select_queues_to_sweep and _advance_sweep_cursor use this encoding.
@@ -4878,6 +4889,7 @@ begin
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_begin_move()',
+    '_caller_has(text)',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
@@ -4930,6 +4942,7 @@ begin
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_forget_counted_starts(bigint,boolean)',
     '_free_tenant_slots(bigint[])',
+    '_frequent_attempts()',
     '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
@@ -5108,6 +5121,7 @@ begin
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
+    'apply_task_options(bigint[],bigint[],jsonb)',
     'begin_action(text)',
     'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
@@ -5137,7 +5151,8 @@ begin
     'parked_rank',
     'schedule_definition',
     'schedule_report',
-    'stopped_attempt']);
+    'stopped_attempt',
+    'task_options_from']);
 end
 $$;
 
@@ -5745,6 +5760,26 @@ return case when _locks_left() is not null then _set_locks_left(_locks_left() - 
 
 comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
 
+-- _caller_has: returns whether the calling role has a capability, or the owner's privileges.
+--
+-- Notes:  current_user is the owner here.
+create or replace function _caller_has(capability text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller constant name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+begin
+  return pg_has_role(caller, current_user, 'usage') or exists (
+    select from _role_capabilities() r
+    where r.capability = _caller_has.capability and pg_has_role(caller, r.grantee, 'usage'));
+end
+$$;
+
+comment on function _caller_has is 'Private: returns whether the calling role has a capability, or the owner''s privileges.';
+
 -- _interface: returns one row for each public function and view, and one for _now.
 --
 -- Notes:  capabilities lists those that may use the object. Capabilities do not include each other:
@@ -5799,6 +5834,7 @@ as $$
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
       ('report_outage', 'function', '{worker}', '0013', 'worker'),
+      ('apply_task_options', 'function', '{worker}', '0014', 'worker'),
       ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
       ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
@@ -6956,6 +6992,15 @@ end
 $$;
 
 comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
+
+-- _frequent_attempts: returns the max_attempts of a frequent schedule's job, if its queue has more.
+create or replace function _frequent_attempts()
+returns integer
+language sql
+immutable
+return 5;
+
+comment on function _frequent_attempts is 'Private: returns the max_attempts of a frequent schedule''s job, if its queue has more.';
 
 -- _group_position: returns the time that orders a job within its group. The id breaks ties.
 --
@@ -24439,6 +24484,143 @@ Example:
   -- 1
 $comment$;
 
+-- apply_task_options: gives claimed jobs the retry settings and on_failure that they lack.
+--
+-- Locks:  the job rows FOR NO KEY UPDATE, in id order; as _store_side_options.
+-- Raises: 22023; JQ005 for an unknown option; as _follow_up_request and _apply_retry_for.
+create or replace function apply_task_options(job_ids bigint[], tokens bigint[], options jsonb)
+returns table (job_id bigint, max_attempts integer, on_failure_denied boolean)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  hook constant jsonb := nullif(options -> 'on_failure', 'null');
+  upgraded_at constant timestamptz := (
+    select timestamptz 'epoch' + t.last_value * interval '1 microsecond' from task_options_from t);
+  given job_request;
+  resolved job_request;
+  chosen job_request;
+  lease record;
+  held record;
+  origin record;
+  own_attempts integer;
+  lacks_hook boolean;
+  may_enqueue boolean;
+  with_context jsonb;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('apply_task_options');
+  end if;
+  -- 1. Check the arguments.
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}'), _check_options(_without_keys(options,
+    '{max_attempts, retry_for, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, on_failure}'));
+  begin
+    given := jsonb_populate_record(given, nullif(options, 'null'));
+  exception when data_exception then
+    raise exception 'options has an invalid value'
+      using errcode = '22023', detail = left(sqlerrm, 200);
+  end;
+  given.options := options;
+  given := _checked_request(given);
+  resolved := case when _retry_for_option(options) is null then given
+    else _apply_retry_for(null, given) end;
+  if hook is not null then
+    perform _follow_up_request(hook);
+  end if;
+
+  for lease in select distinct u.id, u.token from unnest(job_ids, tokens) u (id, token) order by 1
+  loop
+    -- 2. Lock the job, unless it must keep its options.
+    select j.headers, j.redrives, j.max_attempts into held
+    from job j
+    where j.id = lease.id and j.token = lease.token and j.lease_until > _now()
+      and j.enqueued_at > upgraded_at and j.headers -> 'task_options' is distinct from 'false'
+    for no key update;
+    continue when not found;
+    select s.changed_at, s.max_attempts into origin
+    from schedule s where s.name = (held.headers ->> 'schedule') collate "C";
+    continue when origin.changed_at <= upgraded_at;
+    -- The limit that _enqueue_tick gives a frequent schedule only stands in for the queue's.
+    own_attempts := case when found and origin.max_attempts is null
+      then nullif(held.max_attempts, _frequent_attempts()) else held.max_attempts end;
+
+    -- 3. Store on_failure. It adds a job to any queue, which only a producer may do.
+    lacks_hook := hook is not null and _failure_hook(lease.id, held.redrives) is null;
+    if lacks_hook then
+      may_enqueue := coalesce(may_enqueue, _caller_has('producer'));
+    end if;
+    if lacks_hook and may_enqueue then
+      -- The follow-up job needs the context of the job's producer, such as a tenant.
+      with_context := jsonb_set(hook, '{headers}',
+        coalesce(held.headers, '{}') - '{task,cost,topic,schedule,tick}'::text[]
+          || coalesce(nullif(hook -> 'headers', 'null'), '{}'));
+      perform _store_side_options(array[lease.id], jsonb_build_object('on_failure',
+        case when _fits(with_context, _max_follow_up_bytes()) then with_context else hook end));
+      held.redrives := coalesce(held.redrives, 0);
+    end if;
+
+    -- 4. Store the retry settings. Both retry_for and max_attempts say when the retries end, so the
+    -- job's own max_attempts discards retry_for.
+    chosen := case when own_attempts is null then resolved else given end;
+    chosen.max_attempts := coalesce(own_attempts, chosen.max_attempts, held.max_attempts);
+    update job j
+    set max_attempts = chosen.max_attempts, redrives = held.redrives,
+      retry_backoff = coalesce(j.retry_backoff, chosen.retry_backoff),
+      retry_factor = coalesce(j.retry_factor, chosen.retry_factor),
+      retry_delay = coalesce(j.retry_delay, chosen.retry_delay),
+      retry_max_delay = coalesce(j.retry_max_delay, chosen.retry_max_delay),
+      retry_jitter = coalesce(j.retry_jitter, chosen.retry_jitter)
+    where j.id = lease.id
+    returning j.id,
+      coalesce(j.max_attempts, (select q.max_attempts from queue q where q.version = j.settings))
+    into job_id, max_attempts;
+    on_failure_denied := lacks_hook and not may_enqueue;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function apply_task_options is $comment$
+Gives claimed jobs the retry settings and the `on_failure` of their task, where they have none of
+their own.
+
+Call it before you report a failure, so that a job from `publish` or SQL fails as its task declares.
+The job keeps the options. Until the call, it has its queue's settings, also if its lease expires.
+The call is safe to repeat.
+
+Returns a row for each job, with its resulting `max_attempts`. `on_failure_denied` is true if the
+job did not get `on_failure`, because the caller lacks the capability `producer`. These jobs do not
+change, and have no row:
+
+* A job whose lease is not valid.
+* A job whose header `task_options` is `false`.
+* A job or the job of a schedule that was stored before the upgrade to schema 0014.
+
+A job's own `max_attempts` discards `retry_for`. The follow-up job also gets the job's headers,
+except `task`, `cost`, `topic`, `schedule` and `tick`, if `on_failure` then fits its size limit.
+
+Arguments:
+  job_ids: The jobs of one task.
+  tokens: The token of each job's lease.
+  options: A JSON object with any of `max_attempts`, `retry_for`, `retry_backoff`, `retry_factor`,
+    `retry_delay`, `retry_max_delay`, `retry_jitter` and `on_failure`, which have the same meaning
+    as in `enqueue`. The queue of `on_failure` need not exist yet.
+
+Errors: 22023, JQ005.
+
+Example:
+  select max_attempts from pgq_sql.apply_task_options(
+    job_ids => '{1}', tokens => '{1}', options => '{"max_attempts": 1}');
+  -- 1
+$comment$;
+
 -- child_results: returns the outcomes of a job's children.
 --
 -- Raises: 22023 if job_id is null.
@@ -26324,7 +26506,6 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  frequent_attempts constant integer := 5;
   job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
   target queue;
   request job_request;
@@ -26333,8 +26514,8 @@ begin
   -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
   if _is_frequent(due, tick) then
     target := _find_queue(due.queue);
-    if due.max_attempts is null and target.max_attempts > frequent_attempts then
-      due.max_attempts := frequent_attempts;
+    if due.max_attempts is null and target.max_attempts > _frequent_attempts() then
+      due.max_attempts := _frequent_attempts();
     end if;
     if target.keep_dead >= _longest_duration() then
       job_options := jsonb_build_object('keep_dead', _keep_unwanted())
@@ -40232,7 +40413,8 @@ as $$
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
-        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit']),
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit',
+        'task_options_from']),
       ('unlogged', false, array[
         'import_line', 'import_id'])
   ) v (class, flushed, names)

@@ -23,7 +23,7 @@ FEATURES = {
         discarded_job""",
     "Crashes": "suspect crash_count stopping_lease stopped_attempt",
     "Dead jobs and follow-up jobs": """dead_job job_retention dead_purge dead_scan failure_hook
-        follow_up""",
+        task_options_from follow_up""",
     "History": "done_job done_job_expiring done_job_permanent",
     "Dedup keys and external ids": "dedup replacement job_external_id",
     "Groups and limits": """throttle group_setting group_throttle group_cursor group_sweep

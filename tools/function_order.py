@@ -14,7 +14,7 @@ EVERYDAY: dict[str, list[str]] = {
 TOOL_TASKS = {
     "Run a worker": """settle_and_claim poll_queues poll_queues_expecting_commits claim_delay_ms
         wait_begin wait_end wait_advice report_worker reserve_sweep declare_schedules
-        report_schedules get_queue_limits min_client_version""",
+        report_schedules get_queue_limits min_client_version apply_task_options""",
     "Run steps in a worker": "fail_step begin_step restart_attempts rerun_for_children",
     "Forward and route jobs": "deliver_outbox set_remote_subscriptions",
     "Apply an action once": "begin_action end_action",

@@ -220,6 +220,7 @@ class RandomCalls:
         lease, name = (ids[0], tokens[0]), self.pick("st")
         self.call_any(
             *[("announce_stop", ids, tokens)] * 2, ("report_outage", ids, tokens),
+            ("apply_task_options", ids, tokens, {"max_attempts": 3}),
             ("heartbeat", *lease), ("heartbeat_many", ids, tokens), ("restart_attempts", *lease),
             ("save_step", *lease, name, 1), ("fail_step", *lease, f"f{name}", 2, "Error", "text"),
             ("save_retry_state", *lease, 1, {}), ("wait_for", *lease, f"w{name}", "5 s", "go"),

@@ -897,6 +897,8 @@ create table worker_report (
 
 create sequence last_sweep minvalue -9223372036854775807 start 0;
 
+create sequence task_options_from minvalue 0;
+
 create sequence sweep_cursor minvalue -9223372036854775807 start 0;
 
 create table access_grant (

@@ -25,6 +25,7 @@ begin
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_begin_move()',
+    '_caller_has(text)',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
@@ -77,6 +78,7 @@ begin
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_forget_counted_starts(bigint,boolean)',
     '_free_tenant_slots(bigint[])',
+    '_frequent_attempts()',
     '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
@@ -255,6 +257,7 @@ begin
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
+    'apply_task_options(bigint[],bigint[],jsonb)',
     'begin_action(text)',
     'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
@@ -284,6 +287,7 @@ begin
     'parked_rank',
     'schedule_definition',
     'schedule_report',
-    'stopped_attempt']);
+    'stopped_attempt',
+    'task_options_from']);
 end
 $$;

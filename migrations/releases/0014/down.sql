@@ -81,5 +81,6 @@ alter table if exists declared_schedule
   drop column if exists application,
   drop column if exists first_application;
 alter table if exists schedule_report drop column if exists list_digest;
+drop sequence if exists task_options_from;
 drop type if exists limit_place;
 alter table throttle drop column if exists counted_for;

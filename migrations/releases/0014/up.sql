@@ -81,6 +81,8 @@ create table if not exists schedule_definition (
   primary key (schedule, digest)
 );
 
+create sequence if not exists task_options_from minvalue 0;
+
 alter table declared_schedule
   add column if not exists digest bytea,
   add column if not exists application text collate "C",
@@ -109,7 +111,7 @@ begin
     from (
       values ('named_limit', 'queue'::regclass), ('limit_pause', 'queue'),
         ('limit_usage', 'throttle'), ('parked_rank', 'postponed_job'),
-        ('schedule_definition', 'schedule')
+        ('schedule_definition', 'schedule'), ('task_options_from', 'timeline')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x
@@ -120,6 +122,12 @@ begin
 end $$;
 
 -- After the definitions.
+
+-- The existing jobs and schedules keep their options. A subscriber receives no sequence values.
+do $$
+begin
+  perform setval('task_options_from', (extract(epoch from _now()) * 1000000)::bigint);
+end $$;
 
 -- Rows of release 0001 remain if the upgrade to 0013 ran on a subscriber or above READ COMMITTED.
 do $$

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
-from .._db._job_options import plain_tree, with_options
+from .._db._job_options import plain_options, plain_tree, with_options
 from .._db._payload_with_defaults import PayloadWithDefaults
 from .._sql_interface._catalog import OPTIONS
 from ..errors import InvalidArgument
@@ -16,6 +16,15 @@ FOLLOW_UP_OPTIONS = frozenset(
     """queue headers priority delay max_attempts visibility_timeout expires_in retry_backoff
     retry_factor retry_delay retry_max_delay retry_jitter options""".split()  # noqa: SIM905
 ) | {name for name, option in OPTIONS.items() if option.in_follow_up}
+
+FAILURE_OPTIONS = frozenset(
+    """max_attempts retry_for retry_backoff retry_factor retry_delay retry_max_delay retry_jitter
+    on_failure""".split()  # noqa: SIM905
+)
+"""The options that the worker passes with a failure."""
+
+KEEPS_OPTIONS = "task_options"
+"""The header that is false for a job whose caller has removed one of these options."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,3 +92,19 @@ def with_follow_up(options: dict[str, Any], context: Headers) -> dict[str, Any]:
         added = {"on_failure": follow_up(hook.name, {**hook._merged, "headers": headers})}
         options["options"] = with_options(options.get("options"), added)
     return options
+
+
+def failure_keys(options: Mapping[str, Any]) -> frozenset[str]:
+    """Return the `FAILURE_OPTIONS` that have a value, as a keyword or in `options`."""
+    nested = options.get("options")
+    layers = (options, nested) if isinstance(nested, Mapping) else (options,)
+    return FAILURE_OPTIONS & {key for one in layers for key in one if one[key] is not None}
+
+
+def failure_options(options: Mapping[str, Any]) -> dict[str, object]:
+    """Return the argument `options` of the SQL function `apply_task_options`."""
+    given = {key: options.get(key) for key in (*FAILURE_OPTIONS, "options")}
+    node: Any = plain_tree(with_follow_up(given, {}) | {"options": plain_options(given["options"])})
+    return {
+        key: one for key, one in (node | node.get("options", {})).items() if key in FAILURE_OPTIONS
+    }

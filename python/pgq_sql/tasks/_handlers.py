@@ -16,14 +16,23 @@ from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, RunningJob
-from ..worker._internal import Rebuildable, decoded, is_success, unfit_arguments, unknown_task
+from ..worker._internal import (
+    Rebuildable,
+    TaskOptions,
+    apply_task_options,
+    decoded,
+    is_success,
+    run_blocking,
+    unfit_arguments,
+    unknown_task,
+)
 from ..worker._job._consumers import ConsumerOptions, Transactional, is_coroutine_function
-from ..worker._job._held_job import HeldJob
+from ..worker._job._held_job import HeldJob, is_last_attempt
 from . import _commit_check, _lifespan, _transactional
 from ._bridge import run_in_loop, run_in_thread
 from ._codec import ARGS, RESULT_ERROR, Codec
 from ._current import running_job
-from ._failure import with_defaults
+from ._failure import failure_options, with_defaults
 from ._options import HEADER
 from ._task import AnyTask, TransactionalTask
 
@@ -35,10 +44,14 @@ class TaskConsumer(Consumer[Any], Rebuildable):
     tasks: Mapping[str, AnyTask]
     registry: Any
     is_async: bool
+    options: Mapping[str, TaskOptions]
 
     def _for_job(self, job: Job) -> ConsumerOptions:
         task = self.tasks.get(task_name(decoded(job.headers)))
         return self if task is None else task._consumer
+
+    def _task_options(self, job: Job) -> TaskOptions | None:
+        return self.options.get(task_name(decoded(job.headers))) if self.options else None
 
     def _transactional_tasks(self) -> frozenset[str]:
         tasks = self.tasks.items()
@@ -86,7 +99,24 @@ def task_consumer(
                 hint="For an AsyncWorker, return an `async def` wrapper that awaits the handler.",
             )
     handler = _commit_check.around_middleware(registry, handler, is_async)
-    return TaskConsumer(handler, tasks, registry, is_async)
+    options = {name: _options_of(task) for name, task in tasks.items() if task._failure_keys}
+    return TaskConsumer(handler, tasks, registry, is_async, options)
+
+
+def _options_of(task: AnyTask) -> TaskOptions:
+    return TaskOptions(task.name, partial(failure_options, task._defaults))
+
+
+def _disputes_last_attempt(task: AnyTask, job: HeldJob) -> bool:
+    """Return whether the task and the claim disagree on whether this attempt is the last one.
+
+    Only SQL knows whether the claim's limit is the job's own. The task and the logs need the answer
+    before the failure is settled.
+    """
+    if task._failure_keys.isdisjoint(("max_attempts", "retry_for")):
+        return False
+    limit = task._defaults.get("max_attempts")
+    return (isinstance(limit, int) and job.attempt >= limit) != is_last_attempt(job)
 
 
 def _rebuild(registry: Any, modules: Mapping[str, str], is_async: bool) -> object:
@@ -103,6 +133,8 @@ def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:
     """Run a job for a `Worker`."""
     _lifespan.worker_loop.set(None)
     with _calling(tasks, job) as (task, call):
+        if _disputes_last_attempt(task, job):
+            run_blocking(apply_task_options(job))
         result = call()
         if result is not None and inspect.isawaitable(result):
             result = run_in_loop(result, job.lost, partial(_lifespan.is_async, task._registry))
@@ -113,6 +145,8 @@ async def async_handle(tasks: Mapping[str, AnyTask], job: AsyncRunningJob) -> ob
     """Run a job for an `AsyncWorker`."""
     _lifespan.worker_loop.set(asyncio.get_running_loop())
     with _calling(tasks, job) as (task, call):
+        if _disputes_last_attempt(task, job):
+            await apply_task_options(job)
         result = call() if is_coroutine_function(call) else await run_in_thread(call)
         return _returned(task, await result if inspect.isawaitable(result) else result)
 
@@ -135,6 +169,8 @@ def _calling(
     if "failure" in arguments:
         arguments["failure"] = with_defaults(arguments["failure"], partial(_omitted, tasks))
     job._state.convert_result = partial(_result_of, task)
+    if task._failure_keys:
+        job._state.task_options = _options_of(task)
     args = arguments.pop(ARGS, ())
     call: Callable[[], object]
     if isinstance(task, TransactionalTask):

@@ -319,6 +319,11 @@ class Tasks(_Registry[S]):
         `timeout` and `dead_letter_on`; see `Consumer`. The other options apply at enqueue.
         `on_failure` is a task that is enqueued when a job dies, with a `Failure` as `failure`.
 
+        A job that lacks `max_attempts`, a `retry_` option or `on_failure`, as one from `publish`
+        does, gets the task's when the worker reports its failure. `on_failure` then needs the
+        capability `producer`. Until then, an expired lease uses the queue's settings, and
+        `job.max_attempts` may be the queue's, although it tells whether the attempt is the last.
+
         With `transactional=True`, the worker runs the task in `job.transaction()`, and passes the
         connection as the first argument, which an enqueue omits. A coroutine gets an
         `AsyncConnection`. The writes on it, the result and the ack commit together, and any

@@ -38,7 +38,7 @@ from . import _definition
 from ._clients import C, Clients
 from ._codec import Codec
 from ._context_headers import Headers, HeadersFunction, context_headers
-from ._failure import follow_up, with_follow_up
+from ._failure import KEEPS_OPTIONS, failure_keys, follow_up, with_follow_up
 from ._options import HEADER, PER_ITEM, JobOptions, checked, merged, with_items
 
 P = ParamSpec("P")
@@ -254,6 +254,7 @@ class Task(Generic[P, R, T]):
             self._defaults["on_failure"] = _checked_hook(on_failure)
         self._overrides: dict[str, Any] = {}
         self._merged = self._defaults
+        self._failure_keys = failure_keys(self._defaults)
         self._commits_alone = False
         self._children: tuple[Call, ...] = ()
         # Annotations may refer to classes that are defined after the function.
@@ -314,7 +315,8 @@ class Task(Generic[P, R, T]):
         until that child is redriven, unless `on_dead` says otherwise.
 
         `on_failure` replaces that of the task, and None removes it. `max_attempts` discards the
-        task's `retry_for`, and the reverse. Pass both to combine them.
+        task's `retry_for`, and the reverse. Pass both to combine them. A job without a retry
+        setting or the `on_failure` of its task gets the header `task_options` with the value false.
         """
         if autocommit and conn is not None:
             raise InvalidArgument("conn and autocommit cannot be combined")
@@ -328,6 +330,10 @@ class Task(Generic[P, R, T]):
         hook = {} if on_failure is ... else {"on_failure": _checked_hook(on_failure)}
         clone._overrides = merged(self._overrides, checked(options), joined, hook)
         clone._merged = merged(self._defaults, clone._overrides)
+        if self._failure_keys and self._failure_keys - failure_keys(clone._merged):
+            # Otherwise the worker would give the job the removed option when it fails.
+            clone._overrides = merged(clone._overrides, {"headers": {KEEPS_OPTIONS: False}})
+            clone._merged = merged(self._defaults, clone._overrides)
         return clone
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:

@@ -34,7 +34,8 @@ as $$
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
-        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit']),
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit',
+        'task_options_from']),
       ('unlogged', false, array[
         'import_line', 'import_id'])
   ) v (class, flushed, names)

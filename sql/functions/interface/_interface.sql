@@ -52,6 +52,7 @@ as $$
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
       ('report_outage', 'function', '{worker}', '0013', 'worker'),
+      ('apply_task_options', 'function', '{worker}', '0014', 'worker'),
       ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
       ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),

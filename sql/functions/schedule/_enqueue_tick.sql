@@ -18,7 +18,6 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  frequent_attempts constant integer := 5;
   job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
   target queue;
   request job_request;
@@ -27,8 +26,8 @@ begin
   -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
   if _is_frequent(due, tick) then
     target := _find_queue(due.queue);
-    if due.max_attempts is null and target.max_attempts > frequent_attempts then
-      due.max_attempts := frequent_attempts;
+    if due.max_attempts is null and target.max_attempts > _frequent_attempts() then
+      due.max_attempts := _frequent_attempts();
     end if;
     if target.keep_dead >= _longest_duration() then
       job_options := jsonb_build_object('keep_dead', _keep_unwanted())

@@ -20,6 +20,8 @@ CLIENT_ONLY |= {"limits", "pause_limit", "resume_limit"}
 SQL_ONLY |= {"list_limits", "pause_limit", "pause_limits", "get_queue_limits"}
 # The method `child_counts` calls this function.
 SQL_ONLY |= {"count_children"}
+# Only workers of tasks call this function.
+SQL_ONLY |= {"apply_task_options"}
 
 
 def hints_of(name):

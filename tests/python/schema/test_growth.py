@@ -178,6 +178,8 @@ CALLS = {
     "wait_for_any": f"wait_for_any({LEASE}, 'wait', array['a', 'b'])",
     "announce_stop": f"announce_stop({LEASES})",
     "report_outage": f"report_outage({LEASES})",
+    "apply_task_options": f"apply_task_options({LEASES}, jsonb_build_object("
+    "'max_attempts', 3, 'on_failure', jsonb_build_object('queue', 'q')))",
     "save_retry_state": f"save_retry_state({LEASE}, 1, '1', 'error')",
     "get_retry_state": "get_retry_state({scheduled})",
     "restart_attempts": f"restart_attempts({LEASE})",

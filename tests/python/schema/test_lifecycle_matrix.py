@@ -16,6 +16,7 @@ OTHER_FUNCTIONS = {
     "add jobs as enqueue does": "enqueue_many enqueue_tree publish enqueue_outbox deliver_outbox"
     " run_schedule",
     "repeat an operation for a tree or group": "pause_children resume_children heartbeat_many",
+    "store options as an enqueue does": "apply_task_options",
     "reinsert a parent as its ack does": "wait_for_children rerun_for_children",
     "are called by features": "create_queue promote heartbeat unblock_group discard_dead"
     " create_limit set_limit pause_limit drop_limit",

@@ -431,6 +431,11 @@ def step_calls(session):
     found["wait_for_any with a signal"] = plans("wait_for_any(%s, %s, 'c', null)", job, token)
     found["announce_stop"] = plans("announce_stop(array[%s], array[%s])", job, token)
     found["report_outage"] = plans("report_outage(array[%s], array[%s])", job, token)
+    found["apply_task_options"] = plans(
+        "apply_task_options(array[%s], array[%s], jsonb_build_object('retry_factor', 2))",
+        job,
+        token,
+    )
     found["crash limit"] = plans("_crash_limit(%s)", job)
     found["stopped attempts"] = plans("_record_stopped_attempts(array[%s])", job)
     found["restart_attempts"] = plans("restart_attempts(%s, %s)", job, token)

@@ -74,6 +74,10 @@ class ConsumerOptions:
         """Return the options whose `timeout` and `dead_letter_on` apply to the job."""
         return self
 
+    def _task_options(self, job: Job) -> Any:  # noqa: ARG002
+        """Return the `TaskOptions` that a failure of the job needs, or None."""
+        return None
+
     def _transactional_tasks(self) -> frozenset[str]:
         """Return the names of the tasks that run in a transaction of the worker."""
         return frozenset()

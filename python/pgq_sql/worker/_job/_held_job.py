@@ -162,6 +162,8 @@ class HandlerState:
     """`job.children` or 0, once the handler has read it."""
     ended_jobs: set[int] = field(default_factory=set)
     """The jobs whose end the handler has seen."""
+    task_options: Any = None
+    """The `TaskOptions` of the running task, until the handler's side has applied them."""
     restarted_attempts: bool = False
     replayed: tuple[str, ...] = ()
     """The steps without `max_attempts` whose recorded failures this run has raised."""
@@ -219,6 +221,8 @@ class WorkerContext(NamedTuple):
     """None in a child process and in a test helper, which run one handler at a time."""
     is_test: bool = False
     """Whether a test helper runs the jobs."""
+    consumers: Any = None
+    """The worker's `Consumers`. None in a child process, which settles no job."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any
 
+import psycopg
+
 from ..._db import _json
-from ...errors import InvalidArgument, LeaseLost
+from ...errors import InvalidArgument, LeaseLost, PgqError
 from .._job._error_text import describe, storable, type_name
 from .._job._held_job import HeldJob, lease_lost
 from .._job._outcomes import AbandonLease, DeadLetter, Retry, Snooze, StepFailed
+from .._job._task_options import FUNCTION, update_attempts
 from .._job._traceback import from_handler, message
 from .._runtime._log import log_job
-from ._step_calls import StepCalls
+from ._state import StepState
+from ._step_calls import Repeatable, StepCalls
 from ._step_values import StepValue
 
 NOT_FAILURES = (LeaseLost, Snooze, DeadLetter, AbandonLease)
@@ -36,6 +41,17 @@ def step_failed(name: str, text: str) -> StepFailed:
     error = StepFailed(stored["message"] or "", stored["data"])
     error.step, error.exception = name, stored["exception"]
     return error
+
+
+async def apply_task_options(job: HeldJob) -> None:
+    """Apply the task's options during the run, which cannot wait for the settlement to do so."""
+    if (options := job._state.task_options) is None:
+        return
+    # The settlement of a failure repeats the call, and reports its errors.
+    with suppress(PgqError, TypeError, ValueError, psycopg.Error, Repeatable):
+        rows = await StepCalls(job, StepState()).call(None, FUNCTION, **options.arguments([job]))
+        update_attempts([job], rows)
+        job._state.task_options = None
 
 
 async def record(
@@ -61,6 +77,7 @@ async def record(
         "data": data,
         "error": f"step {name!r}: {text}",
     }
+    await apply_task_options(job)  # the step's delay is the job's backoff
     ((outcome, attempts, delay, failure),) = await calls.retrying(
         lambda _: calls.call(None, "fail_step", **arguments)
     )
