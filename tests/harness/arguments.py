@@ -2,6 +2,7 @@
 
 # A valid value for each argument that has no default.
 VALID = {
+    "options": "'{}'",
     "signals": "'{a,b}'",
     "queue": "'q'",
     "outbox": "'q'",
