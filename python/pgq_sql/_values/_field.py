@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 from decimal import Decimal
 from types import GenericAlias
-from typing import Any
+from typing import Any, Literal
 
 from .._db._json import as_stored
 from ..errors import InvalidArgument, InvalidJson
@@ -23,11 +23,11 @@ from . import _unset
 from ._comparison import difference
 from ._pairs import pairs
 from ._plain import NotPlain, copier
-from ._unknown import unknown_keys
+from ._unknown import unknown_key
 
+Use = Literal["argument", "result", "step"]
 CONFIG = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
 
-_UNSET_KEY = to_json(_unset.KEY)
 _LONG_NUMBER = re.compile(rb"[\[:,]-?(?:[\d.]{15}|[\d.]+e|Infinity|NaN)")
 """Matches each number of compact JSON for which `_may_be_rounded` is true, and some other text."""
 _FORMS = ((False, True), (True, True), (True, False))
@@ -47,8 +47,8 @@ _HINT = (
 class Field:
     """Converts one value. Errors omit the value, which may be confidential."""
 
-    def __init__(self, label: str, annotation: object) -> None:
-        self.label = label
+    def __init__(self, label: str, annotation: object, use: Use) -> None:
+        self.label, self._use = label, use
         self._copy_plain = copier(annotation)
         # pydantic rejects a configuration for a model, but accepts one for a list of models.
         container: Any = GenericAlias(list, (annotation,))
@@ -69,11 +69,17 @@ class Field:
             valid = self._adapter.validate_python([value], strict=True)[0]
         except ValueError as error:
             raise self._rejection(error) from None
-        converted = (
-            [] if valid is value else [p for p in pairs(valid, value) if p.value is not p.data]
-        )
-        if any(type(a) is float and type(b) is int and float(b) != b for a, b, *_ in converted):
+        parts = () if valid is value else pairs(valid, value)
+        converted = [(a, b) for a, b, *_ in parts if a is not b]
+        if any(type(a) is float and type(b) is int and float(b) != b for a, b in converted):
             raise InvalidArgument(f"{self.label}: a float cannot hold all digits of the integer")
+        dicts = ((a, b) for a, b in converted if type(a) is dict and isinstance(b, dict))
+        if self._use == "argument" and (lost := {k for a, b in dicts for k in b if k not in a}):
+            try:  # unlike a TypedDict, a validator or another type of a union may want the key
+                valid = self._adapter.validate_python([value], strict=True, extra="forbid")[0]
+            except ValidationError as error:
+                if keys := [key for one in error.errors() if (key := one["loc"][-1]) in lost]:
+                    raise InvalidArgument(f"{self.label}: unknown field {keys[0]!r}") from None
         try:
             return self._encode_as(_FORMS[0], value, valid)
         except Exception as error:  # the application's validators may raise anything
@@ -81,7 +87,7 @@ class Field:
                 with suppress(Exception):
                     return self._encode_as(form, value, valid)
             # Validation turns a dict into a model, whose generated defaults then differ each time.
-            for model, given, *_ in converted:
+            for model, given in converted:
                 if isinstance(model, BaseModel) and isinstance(given, dict):
                     message = f"{self.label}: expected {type(model).__name__}, got dict"
                     raise InvalidArgument(message) from None
@@ -101,7 +107,7 @@ class Field:
             value = self._validate_stored(data, text)
         except ValueError as error:
             raise self._rejection(error) from None
-        if _UNSET_KEY in text:
+        if _unset.KEY.encode() in text:
             _unset.restore(value, data)
         if _LONG_NUMBER.search(text) and any(
             isinstance(p.value, Decimal) and _may_be_rounded(p.data) for p in pairs(value, data)
@@ -111,8 +117,8 @@ class Field:
             dump = None
             with suppress(PydanticSerializationError):  # a task may only read such values
                 dump = self.dump(value)
-            if keys := sorted(unknown_keys(self._adapter, value, data, dump)):
-                raise InvalidArgument(f"{self.label}: unknown field {keys[0]!r}")
+            if (key := unknown_key(self._adapter, value, data, dump)) is not None:
+                raise InvalidArgument(f"{self.label}: unknown field {key!r}")
         return value
 
     def dump(self, value: object) -> object:
@@ -120,20 +126,17 @@ class Field:
 
         An object that pydantic cannot convert becomes null, so that the comparison finds its path.
         """
-        return self._adapter.dump_python(
-            [value], mode="json", by_alias=True, round_trip=True, warnings=False, fallback=_null
-        )[0]
+        options: Any = {"mode": "json", "by_alias": True, "round_trip": True, "warnings": False}
+        return self._adapter.dump_python([value], fallback=lambda _: None, **options)[0]
 
     def require_same(self, sent: object, arrived: object) -> None:
         """Raise InvalidArgument if a value has not arrived as it was sent."""
         opaque: list[object] = []
-        found = difference(sent, arrived, opaque)
+        found = difference(sent, arrived, opaque, lax=self._use == "result")
         if opaque and not found:
             # The serializers of the annotation may turn such objects into comparable ones.
             dump, opaque = self._adapter.dump_python, []
-            left, right = (
-                dump([one], round_trip=True, warnings=False)[0] for one in (sent, arrived)
-            )
+            left, right = (dump([v], round_trip=True, warnings=False)[0] for v in (sent, arrived))
             found = difference(left, right, opaque)
             if opaque:
                 found = ": the value cannot be compared with its copy, because it has no __eq__"
@@ -143,6 +146,8 @@ class Field:
     def _encode_as(self, form: tuple[bool, bool], value: object, valid: object) -> object:
         encoded = self.dump(value)
         _unset.record(value, encoded, omit=form[0], may_list=form[1])
+        if self._use == "argument" and form == _FORMS[0]:  # only `decode(whole=True)` needs this
+            _unset.record_defaults(value, encoded)
         self.require_same(valid, self.decode(as_stored(encoded)))
         return encoded
 
@@ -168,10 +173,6 @@ class Field:
         return InvalidArgument(
             f"{self.label}: cannot be converted to JSON and back ({type(error).__name__})"
         )
-
-
-def _null(_: object) -> None:
-    return None
 
 
 def _may_be_rounded(value: object) -> bool:

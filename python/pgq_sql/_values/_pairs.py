@@ -31,8 +31,7 @@ def pairs(value: Any, data: Any, in_set: bool = False, extra: str | None = None)
     elif is_dataclass(value):
         extra = getattr(value, "__pydantic_config__", {}).get("extra", extra)
     if isinstance(value, RootModel):
-        value = value.__dict__.get("root")
-        yield from pairs(value, data, in_set, extra)
+        yield from pairs(value.__dict__.get("root"), data, in_set, extra)
         return
     yield Pair(value, data, in_set, extra)
     for part, stored in _parts(value, data):
@@ -57,7 +56,7 @@ def _parts(value: Any, data: Any) -> Iterator[tuple[object, object]]:
     if isinstance(value, COLLECTIONS) and isinstance(data, COLLECTIONS):
         # Items of an array may have become one member of a set.
         yield from zip(cycle(value) if isinstance(value, set | frozenset) else value, data)  # noqa: B905
-    elif isinstance(value, Mapping) and isinstance(data, dict):
+    elif isinstance(value, Mapping) and isinstance(data, Mapping):
         # A TypedDict has its own order. Keys that are not strings are in the order of `data`.
         for (key, one), by_position in zip(value.items(), data.values(), strict=False):
             yield one, data.get(key, by_position)

@@ -7,7 +7,8 @@ in a set or does not ignore unknown keys cannot have the list, so its unset fiel
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Literal, get_origin
+from dataclasses import MISSING, fields, is_dataclass
+from typing import Any, Literal, get_origin
 
 from pydantic import BaseModel
 
@@ -20,11 +21,23 @@ def record(value: object, data: object, *, omit: bool, may_list: bool) -> None:
     """Change `data`, the JSON value for `value`, so that it shows the fields that are not set."""
     for model, stored, in_set, extra in list(models(value, data)):
         can_list = may_list and not in_set and extra in (None, "ignore")
-        for name in type(model).__pydantic_fields__:
+        for name, field in type(model).__pydantic_fields__.items():
             if name not in model.__pydantic_fields_set__ and (key := key_of(model, name)) in stored:
-                if (omit or not can_list) and _can_omit(model, name):
+                # A Literal field may select the class in a union.
+                omits = (omit or not can_list) and get_origin(field.annotation) is not Literal
+                if omits and _is_default(field, model.__dict__.get(name)):
                     del stored[key]
                 elif can_list:
+                    stored.setdefault(KEY, []).append(name)
+
+
+def record_defaults(value: object, data: object) -> None:
+    """List the fields of dataclasses that have their defaults. Any may be set, so all are kept."""
+    for one, stored, _, extra in list(pairs(value, data)):
+        if is_dataclass(one) and type(stored) is dict and extra in (None, "ignore"):
+            known = {f.name: f for f in fields(one)} | getattr(one, "__pydantic_fields__", {})
+            for name, field in known.items():
+                if key_of(one, name) in stored and _is_default(field, getattr(one, name)):
                     stored.setdefault(KEY, []).append(name)
 
 
@@ -49,17 +62,14 @@ def without_lists(data: object) -> object:
 
 def models(value: object, data: object) -> Iterator[Pair]:
     """Yield each model in a value that is stored as a JSON object."""
-    return (
-        p for p in pairs(value, data) if type(p.data) is dict and isinstance(p.value, BaseModel)
-    )
+    objects = (p for p in pairs(value, data) if type(p.data) is dict)
+    return (p for p in objects if isinstance(p.value, BaseModel))
 
 
-def _can_omit(model: BaseModel, name: str) -> bool:
-    """Return whether validation gives the field its current value if the key is missing."""
-    field, value = type(model).__pydantic_fields__[name], model.__dict__.get(name)
-    if get_origin(field.annotation) is Literal:
-        return False  # it may select the class in a union
-    if (factory := field.default_factory) is not None:
+def _is_default(field: Any, value: object) -> bool:
+    """Return whether validation gives the field this value if the key is missing."""
+    if (factory := field.default_factory) not in (None, MISSING):
         # Another factory, such as date.today, may return the same value now but not later.
-        return factory in (list, dict, set, frozenset, tuple) and value == factory()
+        kind = get_origin(factory) or factory
+        return kind in (list, dict, set, frozenset, tuple) and value == factory()
     return value is field.default or (value == field.default) is True

@@ -1,7 +1,8 @@
 """Gives each job that runs in a thread its own task objects, as Celery's processes do.
 
 A copy serves one job at a time and is then reused, so that a connection or a model that a task
-caches on `self` is not created again for every job.
+caches on `self` is not created again for every job. Such an object may work only in the thread that
+has created it, so only the jobs of one thread use a copy.
 """
 
 from __future__ import annotations
@@ -10,8 +11,10 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import Context, ContextVar
+from threading import Thread, current_thread
 from types import MethodType
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from weakref import WeakKeyDictionary
 
 _CONTAINERS = list, dict, set, deque, defaultdict, OrderedDict, Counter
 """The types of the attributes that are copied too, because a job may fill them in place."""
@@ -24,17 +27,20 @@ class _InUse(NamedTuple):
 
 _in_use: ContextVar[dict[int, _InUse] | None] = ContextVar(__name__, default=None)
 """The copies that the current job uses, by the identity of their originals."""
+_job_thread: ContextVar[Thread] = ContextVar(f"{__name__}.thread")
+"""The current job's thread. Another thread that has the job's context uses the same copies."""
 
 
 @contextmanager
 def own_copies() -> Iterator[None]:
     """Within this block, each task stands for a copy that no other job uses."""
     in_use: dict[int, _InUse] = {}
-    token = _in_use.set(in_use)
+    token, thread_token = _in_use.set(in_use), _job_thread.set(current_thread())
     try:
         yield
     finally:
         _in_use.reset(token)
+        _job_thread.reset(thread_token)
         while in_use:
             _, (task, idle) = in_use.popitem()
             idle.append(task)
@@ -43,12 +49,12 @@ def own_copies() -> Iterator[None]:
 class CopiedForJobs:
     """Forwards a job's use of the object to a copy. A job may name a task without using `self`."""
 
-    _idle: list[CopiedForJobs] | None
-    """The copies that no job uses. None in a copy."""
+    _idle: WeakKeyDictionary[Thread, list[CopiedForJobs]] | None
+    """The copies that no job uses, by their threads. None in a copy."""
 
     def __new__(cls, *_args: object, **_kwargs: object) -> Self:
         task = super().__new__(cls)
-        object.__setattr__(task, "_idle", [])
+        object.__setattr__(task, "_idle", WeakKeyDictionary())
         if (in_use := _in_use.get()) is not None:
             # A job that imports a module of tasks must set up the originals.
             in_use[id(task)] = _InUse(task, [])
@@ -103,9 +109,10 @@ def _idle_copies(task: CopiedForJobs) -> Any:
 
 
 def _for_this_job(task: CopiedForJobs) -> CopiedForJobs:
-    if (in_use := _in_use.get()) is None or (idle := _idle_copies(task)) is None:
+    if (in_use := _in_use.get()) is None or (by_thread := _idle_copies(task)) is None:
         return task
     if id(task) not in in_use:
+        idle = by_thread.setdefault(_job_thread.get(), [])
         try:
             twin = idle.pop()
         except IndexError:
@@ -118,4 +125,4 @@ def _for_this_job(task: CopiedForJobs) -> CopiedForJobs:
 def _drop_copies(task: CopiedForJobs) -> None:
     """Let later jobs see a change of an original. Copies in use return to the discarded list."""
     if _idle_copies(task) is not None:
-        object.__setattr__(task, "_idle", [])
+        object.__setattr__(task, "_idle", WeakKeyDictionary())

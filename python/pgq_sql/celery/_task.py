@@ -26,7 +26,8 @@ class Task(BaseTask):
     Hooks run before the job is settled. One that follows a run may call `retry` with `throw=False`.
     An exception in a hook, other than `Ignore`, makes the job dead.
 
-    In a worker's threads, each job uses a copy of this object, which a later job reuses. A copy has
+    In a worker's threads, each job uses a copy of this object, which only later jobs of the same
+    thread reuse. An `AsyncWorker` starts a thread for each job, so it reuses no copy. A copy has
     its own attributes, and its own lists, dicts and sets, also nested ones. Other objects from
     `__init__`, and the attributes of the class, are shared. A task that returns an awaitable or a
     generator fails.

@@ -17,7 +17,7 @@ from typing import (
     get_type_hints,
 )
 
-from .._values._field import Field  # isort: skip (it says how to install pydantic)
+from .._values._field import Field, Use  # isort: skip (it says how to install pydantic)
 
 import typing_extensions  # pydantic requires it
 from pydantic import BaseModel, GetCoreSchemaHandler, GetPydanticSchema, WrapSerializer
@@ -38,10 +38,10 @@ _CONCRETE: dict[Any, type] = {
 class TaskField(Field):
     """A field whose annotation may contain abstract collections."""
 
-    def __init__(self, label: str, annotation: object) -> None:
+    def __init__(self, label: str, annotation: object, use: Use) -> None:
         self.replaced: set[type] = set()
         """The abstract classes that the annotation contains."""
-        super().__init__(label, self._concrete(annotation))
+        super().__init__(label, self._concrete(annotation), use)
 
     def repeatable(self, value: Any) -> object:
         """Return an iterator or a view of values as a list, which a field can read and inspect."""

@@ -47,7 +47,7 @@ class Codec:
             self._field(key)
         self.result: TaskField | None = None
         if (returned := annotation_of(name, function, "return", _EMPTY)) is not _EMPTY:
-            self.result = TaskField(f"{label}: result", returned)
+            self.result = TaskField(f"{label}: result", returned, "result")
         self.returns_value = returned is not NoneType
         self.promises_result = returned not in (_EMPTY, Any, NoneType, NoReturn)
 
@@ -145,7 +145,7 @@ class Codec:
             annotation = annotation_of(self._name, self._function, parameter.name, Any)
             if parameter.kind in _VARIADIC:
                 annotation = of_variadic(annotation, None if key == ARGS else key)
-            field = TaskField(label, annotation)
+            field = TaskField(label, annotation, "argument")
         except TypeError as error:
             if key in self._required:
                 advice = f"If a decorator supplies the argument, give {key} a default, such as None"

@@ -345,7 +345,9 @@ class Task(Generic[P, R, T]):
 
         Raises InvalidArgument for an argument that is wrong or would lose a value. Examples are a
         `str` for a `UUID`, a subclass of the annotated model, a `SecretStr`, NaN, NUL, the order of
-        an `OrderedDict`, and an excluded field or private attribute that differs from its default.
+        an `OrderedDict`, a key that a `TypedDict` lacks, and an excluded field or private attribute
+        that differs from its default. A result is stored without such a key, field or attribute,
+        unless the excluded field has no default or its model is in a set.
         Unless the annotation names its class, a tuple arrives as a list, and a `StrEnum` as a
         `str`. A time zone arrives as its offset, and an abstract collection as a built-in one.
         Annotate an iterator as `Iterable`. It is read at once, and must not be nested.
@@ -353,7 +355,10 @@ class Task(Generic[P, R, T]):
         A pydantic model keeps its set fields and the producer's `default_factory` values. Fields
         are stored by `alias`, so a new alias renames one. Give the classes of a union a `Literal`
         field. A worker does not run a job with a set field that it does not know, unless the model
-        or dataclass has its own setting `extra`. All fields of a dataclass count as set.
+        or dataclass has its own setting `extra`. It knows a key that an alias, a validator or
+        `__init__` reads. A field of a dataclass counts as set unless it equals its constant
+        default, or its `default_factory` is a built-in collection and it is empty. With
+        `extra="forbid"`, all fields of a dataclass count as set.
         """
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         with self._hook(is_async=False) as report:

@@ -1,7 +1,9 @@
 """Concurrent jobs share no attributes that they set on a task."""
 
 import asyncio
+import gc
 import threading
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property
 from types import SimpleNamespace
@@ -93,7 +95,7 @@ def test_each_job_fills_its_own_nested_containers(app, tasks):
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_a_cached_attribute_serves_later_jobs(app, tasks, database, is_async):
+def test_a_cached_attribute_serves_later_jobs_of_its_thread(app, tasks, database, is_async):
     opened = []
 
     class Connected(Task):
@@ -113,8 +115,31 @@ def test_a_cached_attribute_serves_later_jobs(app, tasks, database, is_async):
 
     handles = [query.delay() for _ in range(3)]
     asyncio.run(work_async()) if is_async else work(tasks, concurrency=1)
-    assert ([one.get(60) for one in handles], opened) == (["connection"] * 3, [1])
+    assert [one.get(60) for one in handles] == ["connection"] * 3
+    assert len(opened) == (3 if is_async else 1)  # an AsyncWorker starts a thread for each job
     assert "db" not in vars(query)
+
+
+def test_a_copy_stays_in_its_thread_and_ends_with_it(app, tasks):
+    all_run, copies = threading.Barrier(4, timeout=60), weakref.WeakSet()
+
+    class Connected(Task):
+        @cached_property
+        def opened_in(self):
+            return threading.current_thread().name
+
+    @app.task(base=Connected, bind=True)
+    def query(self):
+        all_run.wait()
+        copies.add(self)
+        return self.opened_in == threading.current_thread().name
+
+    handles = [query.delay() for _ in range(40)]
+    work(tasks)
+    assert all(one.get(60) for one in handles)
+    gc.collect()  # the threads
+    gc.collect()  # their copies, which refer to themselves
+    assert not copies
 
 
 def test_jobs_see_changes_of_the_original(app, tasks):

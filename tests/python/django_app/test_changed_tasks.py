@@ -80,7 +80,7 @@ CHANGES = {
     ),
     "add a field to a dataclass, without setting it": (
         model("a: int", "a=1", DATACLASS), model("a: int; b: int = 0", "a=1", DATACLASS),
-        "M(a=1, b=0)", POSTPONED,
+        "M(a=1, b=0)", "M(a=1)",
     ),
     "add a field with extra='forbid'": (
         model("a: int", "a=1", FORBID), model("a: int; b: int = 0", "a=1, b=2", FORBID),

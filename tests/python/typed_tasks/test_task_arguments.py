@@ -196,7 +196,6 @@ def fussy(value):
     [
         (int, "x", ": Input should be a valid integer"),
         (None, 1, ": Input should be None"),
-        (Refund, Refund(dry_run=True), ".dry_run: an excluded field"),
         (Any, object(), ": object cannot be converted"),
         (Annotated[int, AfterValidator(fussy)], 1, ": its validation raised KeyError"),
         (dict, {"pgq_result_error": "text"}, ": the key pgq_result_error is reserved"),

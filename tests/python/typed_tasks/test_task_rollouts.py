@@ -8,7 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Annotated, Any, ClassVar, Literal
+from uuid import UUID, uuid4
 
+import pydantic
 import pytest
 from pydantic import (
     AliasChoices,
@@ -134,7 +136,49 @@ class SerializedField(BaseModel):
         return NEW
 
 
+class RenamedWithInit(Renamed):
+    def __init__(self, **data):
+        super().__init__(**data)
+
+
+def copy_amount(data):
+    return {"total": data["amount"], **data} if "amount" in data else data
+
+
+class Copying(Refund):
+    total: str = ""
+    id: UUID = Field(default_factory=uuid4)
+    migrate = model_validator(mode="before")(copy_amount)
+
+
+class CopyingInit(Refund):
+    total: str
+
+    def __init__(self, **data):
+        super().__init__(**copy_amount(data))
+
+
+@dataclass
+class TotalData(RefundData):
+    total: str = ""
+
+
+class TotalDict(RefundDict):
+    total: str
+
+
+@dataclass
+class RandomData(RefundData):
+    id: UUID = field(default_factory=uuid4)
+
+
 UNKNOWN = [
+    (Copying, NEW | {"new": 1}, "new"),
+    (RenamedWithInit, NEW | {"new": 1}, "new"),
+    (tuple[Copying, Refund], [NEW, NEW], "amount"),
+    (tuple[CopyingInit, Refund], [NEW, NEW], "amount"),
+    (tuple[Annotated[TotalDict, BeforeValidator(copy_amount)], RefundDict], [NEW, NEW], "amount"),
+    (RandomData, NEW, "amount"),
     (Refund, NEW, "amount"),
     (RefundData, NEW, "amount"),
     (RefundDict, NEW, "amount"),
@@ -163,6 +207,12 @@ UNKNOWN = [
     (Refund, {"order": 1, "two\nlines": 1}, "two\nlines"),
 ]
 ACCEPTED = [
+    (RenamedWithInit, NEW),
+    (list[Copying], [NEW, {"order": 1}, NEW]),
+    (CopyingInit, NEW),
+    (tuple[Forwarding, Renamed], [{"order": 1}, NEW]),
+    (Annotated[TotalData, BeforeValidator(copy_amount)], NEW),
+    (Annotated[TotalDict, BeforeValidator(copy_amount)], NEW),
     (Lenient, NEW),
     (LenientData, NEW),
     (Renamed, NEW),
@@ -226,6 +276,39 @@ def test_only_a_new_field_that_is_set_needs_a_new_worker(client, key):
     new.enqueue([Newer()])
     new.enqueue([Newer(), Newer(**{key: ""})])
     assert [one.outcome for one in drain(client, old).runs] == ["acked", "dead"]
+
+
+@pytest.mark.parametrize("decorator", [dataclass, pydantic.dataclasses.dataclass])
+def test_only_a_new_dataclass_field_without_its_default_needs_a_new_worker(client, decorator):
+    @decorator
+    class Newer(RefundData):
+        gift: bool = False
+        tags: list[str] = field(default_factory=list[str])
+
+    old, received = Tasks(client), []
+    echo(old, list[RefundData], "pay", received)
+    new = echo(Tasks(client), list[Newer], "pay")
+    for value in (Newer(1), Newer(2, gift=True), Newer(3, tags=["a"])):
+        new.enqueue([Newer(0), value])
+    assert [one.outcome for one in drain(client, old).runs] == ["acked", "dead", "dead"]
+    assert received == [[RefundData(0), RefundData(1)]]
+
+
+@pytest.mark.parametrize("config", [{}, {"extra": "forbid"}, {"extra": "allow"}])
+def test_a_dataclass_keeps_a_value_whose_default_has_changed(client, config):
+    @pydantic.dataclasses.dataclass(config=config)
+    class Before:
+        total: str = Field("all", alias="Total")
+
+    @pydantic.dataclasses.dataclass(config=config)
+    class After:
+        total: str = Field("none", alias="Total")
+
+    worker, received = Tasks(client), []
+    echo(worker, After, received=received)
+    echo(Tasks(client), Before).enqueue(Before(Total="all"))
+    drain(client, worker, reraise=True)
+    assert list(map(vars, received)) == [{"total": "all"}]
 
 
 def releases(client):

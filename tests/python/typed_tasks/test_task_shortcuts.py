@@ -37,7 +37,8 @@ def outcome(convert, value):
 def test_plain_values_convert_as_through_pydantic(scalar):
     optional = scalar | None
     for kind in (scalar, optional, list[scalar], dict[str, scalar], dict[str, list[optional]]):
-        short, general = Field("x", kind), Field("x", Annotated[kind, "no shortcut"])
+        short = Field("x", kind, "argument")
+        general = Field("x", Annotated[kind, "no shortcut"], "argument")
         for value in VALUES:
             assert outcome(short.encode, value) == outcome(general.encode, value), (kind, value)
             assert outcome(short.decode, value) == outcome(general.decode, value), (kind, value)

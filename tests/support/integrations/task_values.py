@@ -122,7 +122,14 @@ class Change:
         return self
 
 
+@dataclass(frozen=True)
+class Parcel:
+    weight: int = 1
+    fragile: bool = False
+
+
 EXACT = [
+    (tuple[Parcel, frozenset[Parcel]], (Parcel(), frozenset({Parcel(2), Parcel(fragile=True)}))),
     (Patch, Patch(name="Anne")),
     (Patch, Patch(eMail=None, active=True)),
     (StrictPatch, StrictPatch(name="Anne")),

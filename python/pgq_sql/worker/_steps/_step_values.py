@@ -60,7 +60,7 @@ def _field(annotation: object) -> Any:
     # Only a handler that passes type= needs pydantic.
     from ..._values._field import Field
 
-    return Field("$", annotation)
+    return Field("$", annotation, "step")
 
 
 _cached_field = lru_cache(maxsize=256)(_field)
