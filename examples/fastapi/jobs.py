@@ -29,10 +29,12 @@ async def give_up(failure: Failure) -> None:
 async def send_receipt(order_id: int) -> str:
     """Mail an order's receipt, and return its text."""
     job, text = async_current_job(), f"receipt for order {order_id}"
+    async with Session() as session:
+        email = (await session.get_one(Order, order_id)).email
+    job.set_progress({"mailing": email})
+    await send_mail(email, text)  # no transaction waits for the mail service
     async with Session.begin() as session:
         order = await session.get_one(Order, order_id, with_for_update=True)
-        job.set_progress({"mailing": order.email})
-        await send_mail(order.email, text)
         order.receipt = "sent"
         await session.flush()
         await job.ack(conn=session, result=text)  # the job completes with this commit

@@ -137,7 +137,7 @@ def test_a_trigger_must_cast_json(conn):
     ],
 )
 def test_tasks_print_what_the_guide_says(app, capsys, page, output):
-    app["post"] = lambda _: SimpleNamespace(status_code=200, raise_for_status=lambda: None)
+    app["post"] = lambda _: SimpleNamespace(status_code=200)
     run_python(page, app)
 
     drain(app["client"], app["tasks"], with_scheduled=True, reraise=True)

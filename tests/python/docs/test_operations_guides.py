@@ -47,8 +47,8 @@ def test_a_call_overrides_its_task_and_a_task_its_queue(hooks, client, conn):
     assert jobs == [(19,), (15,), (102,), (22,)]
 
 
-def test_the_task_dead_letters_a_malformed_url(hooks, client):
-    job_id = hooks.notify.enqueue("not a URL").job_id
+def test_the_task_dead_letters_an_unknown_partner(hooks, client):
+    job_id = hooks.notify.enqueue("unknown").job_id
 
     drain(client, hooks.tasks)
 

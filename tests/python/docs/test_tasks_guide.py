@@ -72,7 +72,9 @@ def test_cancel(app):
 
 def test_shared_resources(client, monkeypatch):
     httpx = pytest.importorskip("httpx2")
-    transport = httpx.MockTransport(lambda request: httpx.Response(200, text=request.url.path))
+    transport = httpx.MockTransport(
+        lambda request: httpx.Response(503 if request.url.query else 200, text=request.url.path)
+    )
     monkeypatch.setattr(httpx, "AsyncClient", partial(httpx.AsyncClient, transport=transport))
     exec("".join(blocks("python", "pages.py")), names := {})
     client.create_queue("default", keep_done=timedelta(hours=1))
@@ -81,6 +83,10 @@ def test_shared_resources(client, monkeypatch):
         job = names["fetch"].enqueue("https://example.com/page")
         drain(client, names["tasks"], reraise=True)
         assert job.result(0) == "/page"
+
+        names["fetch"].enqueue("https://example.com/page?down")
+        with pytest.raises(RuntimeError, match=r"^HTTP 503"):
+            drain(client, names["tasks"], reraise=True)
 
 
 def test_middleware_serves_both_kinds_of_worker(client, database, caplog):

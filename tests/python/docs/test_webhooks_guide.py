@@ -2,11 +2,13 @@
 
 import importlib
 import json
+import logging
 import shlex
 import subprocess
 import sys
 
 import httpx2
+import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
@@ -23,10 +25,12 @@ class Receivers:
     def __init__(self):
         self.requests = []
         self.failures = {}
+        self.on_request = lambda _: None
 
     def answer(self, request):
         endpoint = int(request.url.path[1:])
         self.requests.append((endpoint, json.loads(request.content)["n"]))
+        self.on_request(request)
         if self.failures.get(endpoint):
             self.failures[endpoint] -= 1
             return httpx2.Response(503)
@@ -68,6 +72,13 @@ def send(app, conn, *, tenant, endpoint, events):
         app.send(conn, tenant, endpoint, {"n": event})
 
 
+def states(conn, *, endpoint):
+    """Return "dead", "done" or "waiting" for each event of the endpoint."""
+    query = "select state from pgq_sql.all_jobs where group_key = %s order by job_id"
+    rows = conn.execute(query, [str(endpoint)])
+    return [state if state in ("dead", "done") else "waiting" for (state,) in rows]
+
+
 def run_ready_jobs(app):
     app.tasks.worker(QUEUES).run(until_idle=True)
 
@@ -100,7 +111,7 @@ def test_the_endpoints_of_a_tenant_share_its_rate(app, conn, receivers):
         assert receivers.events_of(3) == [*range(5)]
 
 
-def test_no_event_follows_the_final_failure(app, conn, receivers):
+def test_events_wait_after_the_final_failure_until_the_endpoint_is_enabled(app, conn, receivers):
     receivers.failures[1] = 25
     send(app, conn, tenant=1, endpoint=1, events=3)
     send(app, conn, tenant=1, endpoint=2, events=1)
@@ -111,7 +122,58 @@ def test_no_event_follows_the_final_failure(app, conn, receivers):
 
     assert (receivers.events_of(1), receivers.events_of(2)) == ([0] * 25, [0])
     assert conn.execute("select id from endpoints where not enabled").fetchall() == [(1,)]
+    assert states(conn, endpoint=1) == ["dead", "waiting", "waiting"]
+
+    app.enable(conn, 1, 1)
+    run_ready_jobs(app)
+
+    assert receivers.events_of(1)[25:] == [0, 1, 2]
     assert queue_is_empty(conn)
+
+
+def test_events_wait_while_an_operator_has_disabled_the_endpoint(app, conn, receivers):
+    conn.execute("update endpoints set enabled = false")
+    send(app, conn, tenant=1, endpoint=1, events=3)
+    send(app, conn, tenant=1, endpoint=2, events=1)
+    run_ready_jobs(app)
+    assert (receivers.requests, states(conn, endpoint=1)) == ([], ["dead", "waiting", "waiting"])
+
+    app.enable(conn, 1, 1)
+    run_ready_jobs(app)
+
+    assert receivers.requests == [(1, 0), (1, 1), (1, 2)]
+    assert states(conn, endpoint=2) == ["dead"]
+
+
+@pytest.mark.parametrize("status", ["503", "ConnectError"])
+def test_errors_and_logs_omit_the_url(app, conn, receivers, caplog, status):
+    def refuse(request):
+        raise httpx2.ConnectError(f"cannot reach {request.url}")
+
+    caplog.set_level(logging.INFO)
+    conn.execute("update endpoints set url = 'https://ada:hidden@example.com/1?token=hidden'")
+    receivers.failures[1] = 1
+    if status == "ConnectError":
+        receivers.on_request = refuse
+    send(app, conn, tenant=1, endpoint=1, events=1)
+
+    drain(app.client, app.tasks, queues=QUEUES, limit=1)
+
+    (error,) = conn.execute("select last_error from pgq_sql.jobs").fetchone()
+    assert error.startswith(f"RuntimeError: endpoint 1: {status}\n")
+    assert "hidden" not in error + caplog.text
+
+
+def test_no_transaction_is_open_during_a_request(app, conn, receivers):
+    query = """select count(*) from pg_stat_activity
+        where datname = current_database() and state = 'idle in transaction'"""
+    found = []
+    receivers.on_request = lambda _: found.append(conn.execute(query).fetchone())
+    send(app, conn, tenant=1, endpoint=1, events=1)
+
+    drain(app.client, app.tasks, queues=QUEUES, reraise=True)
+
+    assert found == [(0,)]
 
 
 def test_the_commands_work_with_the_capabilities_that_the_page_names(
@@ -128,13 +190,16 @@ def test_the_commands_work_with_the_capabilities_that_the_page_names(
 
     subprocess.run(migrate, cwd=tmp_path, timeout=60, check=True)
     dsn = role()
-    for capability in "worker", "control":
-        conn.execute(
-            "select pgq_sql.grant_access(%s, %s)", [conninfo_to_dict(dsn)["user"], capability]
-        )
+    grant = "select pgq_sql.grant_access(%s, %s)"
+    conn.execute(grant, [conninfo_to_dict(dsn)["user"], "worker"])
     monkeypatch.setenv("PGQ_DSN", dsn)
     subprocess.run([*worker, "--until-idle"], cwd=tmp_path, timeout=60, check=True)
 
     assert conn.execute("select id from endpoints where not enabled").fetchall() == [(1,)]
-    assert conn.execute("select count(*) from pgq_sql.dead_jobs").fetchone() == (1,)
-    assert queue_is_empty(conn)
+    assert states(conn, endpoint=1) == ["dead", "waiting"]
+
+    for capability in "observer", "control":
+        conn.execute(grant, [conninfo_to_dict(dsn)["user"], capability])
+    with psycopg.connect(dsn) as operator:
+        app.enable(operator, 1, 1)
+    assert states(conn, endpoint=1) == ["waiting", "waiting"]

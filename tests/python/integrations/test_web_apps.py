@@ -3,6 +3,7 @@
 import asyncio
 import importlib
 import logging
+import os
 import shutil
 import sys
 import threading
@@ -135,6 +136,17 @@ class TestFastApi:
             browser.portal.call(app.send_receipt.async_enqueue, 1)
             cancel_behind_lock(request, shop)
         assert shop.execute("table orders").fetchall() == [(1, "eve@example.com", "pending", None)]
+
+    def test_no_transaction_waits_for_the_mail(self, app, shop, monkeypatch):
+        async def send_mail(*_):
+            # A lock of the task would fail the attempt.
+            with psycopg.connect(os.environ["PGQ_DSN"]) as other:
+                other.execute("lock table orders nowait")
+
+        monkeypatch.setattr("jobs.send_mail", send_mail)
+        with TestClient(app.app) as http:
+            http.post(ORDER)
+            wait_until(lambda: sent(shop) == [1], WAIT_TIMEOUT)
 
     def test_shutdown_waits_for_running_jobs(self, app, shop, monkeypatch):
         started, stopping = threading.Event(), threading.Event()
