@@ -95,6 +95,7 @@ def pgq_migrate() -> Callable[[str], object]:
 @pytest.fixture(scope="session")
 def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Iterator[str]:
     """The name of the database that test databases are cloned from. Do not connect to it."""
+    from pgq_sql._db._test_guard import activated
     from pgq_sql.testing import _servers
     from pgq_sql.testing._install_slots import install_slot
 
@@ -102,17 +103,23 @@ def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Itera
     with _servers.database(pgq_server, name) as uri:
         # A single process needs no slot, and so saves the connection that would hold it.
         slot = install_slot(pgq_server) if _runs_in_parallel() else nullcontext()
-        with slot, _keeping_logs():
+        with slot, _keeping_logs(), activated(name):
             pgq_migrate(uri)
         yield name
 
 
 @pytest.fixture
 def pgq_database(pgq_server: str, pgq_template: str) -> Iterator[str]:
-    """The URI of a new database with the schema, dropped after the test."""
+    """The URI of a new database with the schema, dropped after the test.
+
+    Until then, a client that would connect to another database because of PGQ_DSN or libpq's
+    variables raises InvalidState, also in a process that the test starts.
+    """
+    from pgq_sql._db._test_guard import activated
     from pgq_sql.testing import _servers
 
-    with _servers.database(pgq_server, _servers.new_name("test"), pgq_template) as uri:
+    name = _servers.new_name("test")
+    with _servers.database(pgq_server, name, pgq_template) as uri, activated(name):
         yield uri
 
 

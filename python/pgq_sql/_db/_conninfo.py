@@ -15,6 +15,7 @@ from psycopg.conninfo import make_conninfo
 from psycopg.pq import ConnStatus
 
 from ._dsn_errors import parse_dsn
+from ._test_guard import EnvironmentDsn
 
 if TYPE_CHECKING:
     from psycopg_pool import AsyncConnectionPool, ConnectionPool
@@ -61,7 +62,7 @@ class LateDsn:
 
     def read(self) -> str:
         """Return the string of the first connection, or until then the current PGQ_DSN."""
-        return os.environ.get("PGQ_DSN", "") if self._kept is None else self._kept
+        return EnvironmentDsn(os.environ.get("PGQ_DSN", "") if self._kept is None else self._kept)
 
     def keep(self, dsn: str) -> None:
         """Record that a connection was opened with this string."""

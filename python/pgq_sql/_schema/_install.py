@@ -11,6 +11,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
+from .._db import _test_guard
 from .._db._conninfo import CONNECT_TIMEOUT, resolve_dsn
 from .._db._dsn_errors import hiding_password
 from .._db._timeouts import LIFT_DURATION_LIMITS
@@ -399,6 +400,8 @@ def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
         text = resolve_dsn(dsn, CONNECT_TIMEOUT)
     except psycopg.ProgrammingError as error:
         raise Unreachable(f"not a connection string: {with_hint(error)}", hint=WHERE) from error
+    if _test_guard.is_from_environment(dsn, text):
+        _test_guard.check(text)
     try:
         with hiding_password(text):
             conn = psycopg.connect(text, client_encoding="utf8", prepare_threshold=None)

@@ -13,6 +13,7 @@ import typer
 
 from .._db._conninfo import Login, Target, with_login
 from .._db._dsn_errors import has_password
+from .._db._test_guard import EnvironmentDsn
 from .._schema._install import SCHEMA
 from ..client import Client
 from ._connection import open_client, warn_of_missing_shards
@@ -169,6 +170,8 @@ def command(
                 if host := current_host.get():
                     # A command without --schema does not work on an existing installation.
                     _connect_as_host(invocation, host, bool(overrides.get("schema", True)))
+                elif not invocation.is_given("dsn"):
+                    invocation.dsn = EnvironmentDsn(invocation.dsn)
                 # None follows a PGQ_DSN that a module of the application sets on import.
                 target = invocation.target if invocation.names_database else None
                 with suggesting_queue(target, invocation.schema):

@@ -67,6 +67,23 @@ def running_on(client: Client | AsyncClient, current: Current) -> Iterator[None]
         database.current = previous
 
 
+@contextmanager
+def redirected(client: Client | AsyncClient, database: Any) -> Iterator[None]:
+    """Give the client the connections and schema of `database`, in every thread, in the block."""
+    # Django's clients have properties of these names, which look here first.
+    state, copy = vars(client), database.in_place_of(client._database)
+    previous: dict[str, Any]
+    previous = {name: state[name] for name in ("schema", "_database") if name in state}
+    state.update(schema=copy.schema, _database=copy)
+    try:
+        yield
+    finally:
+        state.update(previous)
+        for name in {"schema", "_database"} - previous.keys():
+            state.pop(name, None)
+        copy._mark_closed()  # closes the clients that were derived from it
+
+
 def for_handlers(client: C, limit: int, label: str | None = None) -> C:
     """Return a copy of the client with up to `limit` connections for job transactions."""
     return with_database(client, client._database.for_handlers(limit, label))

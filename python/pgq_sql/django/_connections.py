@@ -84,7 +84,7 @@ class _FromSettings:
 
     @property
     def schema(self) -> str:
-        return _settings.current().schema
+        return vars(self).get("schema") or _settings.current().schema
 
     @property
     def _time_zone(self) -> str | None:
@@ -96,7 +96,8 @@ class _FromSettings:
 
     @property
     def _database(self) -> Any:
-        return database_of(self._resolved())
+        # `Tasks.bind` stores the database to which it redirects the client.
+        return vars(self).get("_database") or database_of(self._resolved())
 
     def _with(self, database: Any) -> Any:
         if database.current is None:

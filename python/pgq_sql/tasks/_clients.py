@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cached_property, partial
@@ -12,7 +12,14 @@ from typing import Any, TypeVar
 from .._db._caller_transaction import USE_ASYNC_FORM, Current
 from .._db._json import round_trip
 from ..client import AsyncClient, Client
-from ..client._internal import database_of, for_handlers, joining, running_on, with_database
+from ..client._internal import (
+    database_of,
+    for_handlers,
+    joining,
+    redirected,
+    running_on,
+    with_database,
+)
 from ..errors import InvalidState
 
 C = TypeVar("C", Client, AsyncClient)
@@ -20,6 +27,17 @@ C = TypeVar("C", Client, AsyncClient)
 task_transaction: ContextVar[tuple[Clients, Current] | None]
 task_transaction = ContextVar("pgq_sql.task_transaction", default=None)
 """In a transactional task, its clients and the connection that replaces their default one."""
+
+
+def _address(client: Client | AsyncClient) -> tuple[object, str]:
+    return database_of(client).target, client.schema
+
+
+def _reject_other_kind() -> None:
+    raise InvalidState(
+        "bind has no client of this kind to redirect the call to",
+        hint="With a pool or a client subclass, pass both: tasks.bind(client, async_client).",
+    )
 
 
 class Clients:
@@ -46,6 +64,8 @@ class Clients:
         self.current = current
         self._given = [client, other] if other else [client]
         self.has_async = isinstance(self._given[-1], AsyncClient)
+        self._derived: dict[object, Any] = {}
+        self._redirected: list[Client | AsyncClient] = []
         self._on_shards: dict[tuple[str, str], Clients] = {}
         self._for_transactions: dict[object, Any] = {}
 
@@ -85,11 +105,11 @@ class Clients:
             self._on_shards.setdefault((dsn, schema), Clients(*copies))
         return self._on_shards[dsn, schema]
 
-    @cached_property
+    @property
     def sync(self) -> Client:
         return self._get(Client)
 
-    @cached_property
+    @property
     def async_(self) -> AsyncClient:
         return self._get(AsyncClient)
 
@@ -122,16 +142,40 @@ class Clients:
                     with suppress(InvalidState):
                         stack.enter_context(running_on(client := getattr(self, kind), current))
                         self._for_transactions[database_of(client)] = for_jobs(client)
+                for client in self._redirected:
+                    stack.enter_context(running_on(client, current))
                 yield
         finally:
             self.current, self._for_transactions = previous
+
+    @contextmanager
+    def replacing(self, clients: Sequence[Client | AsyncClient]) -> Iterator[None]:
+        """Redirect the application's clients to the database of these until the block ends."""
+        addresses = [_address(client) for client in clients]
+        with ExitStack() as stack:
+            for client in clients:
+                is_async = isinstance(client, AsyncClient)
+                # The test helpers bind copies of the application's clients.
+                if _address(self._given[-1 if is_async else 0]) in addresses:
+                    continue
+                database: Any
+                try:
+                    database = database_of(self.async_ if is_async else self.sync)
+                except InvalidState:
+                    database = database_of(client).without_idle_connections(_reject_other_kind)
+                stack.enter_context(redirected(client, database))
+                self._redirected.append(client)
+            yield
 
     def _get(self, kind: type[C]) -> C:
         for client in self._given:
             if isinstance(client, kind):
                 return client
         (given,) = self._given
-        origin = database_of(given)
+        origin = database_of(given)  # changes while another registry's `bind` redirects the client
+        found: C | None = self._derived.get(origin)
+        if found is not None:
+            return found
         # A pool serves only one kind of client, and a subclass's behaviour cannot be copied.
         if not isinstance(origin.conninfo, str) or type(given) not in (Client, AsyncClient):
             hint = "With a pool or a client subclass, pass both: Tasks(client, async_client)."
@@ -140,7 +184,9 @@ class Clients:
                 hint=f"{USE_ASYNC_FORM} {hint}" if kind is Client else hint,
             )
         created = kind(origin.target, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
-        return self._own(given, joining(created, origin.current))
+        own = self._own(given, joining(created, origin.current))
+        kept: C = self._derived.setdefault(origin, own)  # another thread may have been first
+        return kept
 
     def _own(self, origin: Client | AsyncClient, client: C) -> C:
         database_of(client).close_with(database_of(origin), self)

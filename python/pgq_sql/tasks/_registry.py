@@ -490,14 +490,18 @@ class Tasks(_Registry[S]):
     ) -> Iterator[None]:
         """Use other clients in every thread until the block ends, for example in a test.
 
-        Enqueues still run on the default connection, if the tasks have one.
+        The clients that this object was created with also use the database and schema of the new
+        ones, and keep their own `dumps` and `loads`. If one is of a kind that the new clients
+        cannot serve, its calls raise InvalidState. Enqueues still run on the default connection, if
+        the tasks have one. A worker's child processes import the tasks again, without the binding.
         """
         previous, bound = self._clients, Clients(client, async_client)
         # The test helpers bind a client that already runs in the test's transaction.
         bound.current = None if database_of(client).current else previous.current
         self._clients = bound
         try:
-            yield
+            with bound.replacing(self._own_clients):
+                yield
         finally:
             self._clients = previous
 

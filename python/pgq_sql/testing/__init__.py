@@ -11,6 +11,11 @@ nothing until a test requests one of its fixtures:
 
 `pgq_database` is the connection string of a database created for the test. `pgq_client` and
 `pgq_async_client` are connected to it. The helpers also accept any other client.
+
+While that database exists, and during `pgq_migrate`, a client, a migration or `pgq` raises
+InvalidState if PGQ_DSN or libpq's variables would connect it to another database. That includes
+the processes that the test starts. An explicit connection string, a pool and `conn=` are not
+checked.
 """
 
 from ._asserts import assert_enqueued, assert_not_enqueued, enqueued

@@ -14,14 +14,14 @@ from weakref import WeakKeyDictionary
 from psycopg import AsyncConnection, OperationalError
 from psycopg.pq import TransactionStatus
 
-from ..._db import _fork
+from ..._db import _fork, _test_guard
 from ..._db._conninfo import AsyncPool, check_pool, discard, is_null_pool
 from ..._db._inherited_pools import has_threads, may_be_inherited
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
 from ...errors import InvalidState
 from .._variants import async_check_loop_for, async_shared
-from .connector import failing_as_outage
+from .connector import OwnConnection, failing_as_outage
 from .isolation import is_behind_pooler
 
 
@@ -78,6 +78,14 @@ def _discard_if_stale(sessions: Sessions, conn: AsyncConnection[Any], refusal: E
             with suppress(OperationalError):
                 conn.pgconn.send_query(b"begin")
         discard(conn)
+
+
+def _is_outside_test(conn: AsyncConnection[Any]) -> bool:
+    """Return whether the running test must not use a connection that was opened before it."""
+    active = _test_guard.active
+    if not active or not isinstance(conn, OwnConnection):
+        return False
+    return conn.from_environment and conn.info.dbname not in active
 
 
 class OwnConnections:
@@ -166,7 +174,7 @@ class Loan:
         """Return an idle connection that can serve, or else a new one."""
         while (conn := self._pool._pop_idle()) is not None:
             self._conn = conn
-            if self._pool._sessions.can_serve(conn):
+            if self._pool._sessions.can_serve(conn) and not _is_outside_test(conn):
                 return conn
             await conn.close()
         return await self._open()

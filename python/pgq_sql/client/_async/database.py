@@ -36,6 +36,7 @@ from ..._db._server_warnings import logging_warnings
 from ..._db._session_jobs import note_jobs
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
+from ..._db._test_guard import EnvironmentDsn, is_from_environment
 from ..._db._waiting_borrowers import BRIEF_CALL, Borrower
 from ..._sql_interface import _capabilities
 from ...errors import Closed, InvalidState, NotAllowed, from_database, translated
@@ -60,10 +61,11 @@ EAGER_CONNECTIONS = 2
 
 def _connector_for(target: str | LateDsn | LoginTarget) -> Connector:
     if isinstance(target, LateDsn):
-        return Connector(late_dsn=target)
+        return Connector(late_dsn=target, from_environment=True)
     if isinstance(target, LoginTarget):
         return Connector(with_defaults(target.dsn), login=target.login)
-    return Connector(with_defaults(target))
+    dsn = with_defaults(target)
+    return Connector(dsn, from_environment=is_from_environment(target, dsn))
 
 
 class Database:
@@ -77,7 +79,7 @@ class Database:
         loads: _json.Loads | None,
     ) -> None:
         if conninfo is None:
-            conninfo = os.environ.get("PGQ_DSN") or LateDsn()
+            conninfo = EnvironmentDsn(os.environ.get("PGQ_DSN", "")) or LateDsn()
         self.target: Target = conninfo
         """The argument with which another client of this process reaches the same database."""
         # As the application passed them to the client.
@@ -120,6 +122,12 @@ class Database:
         """Return a copy that shares the connections, and converts JSON with these functions."""
         clone = copy.copy(self)
         clone._set_codec(encode, decode)
+        return clone
+
+    def in_place_of(self, other: Self) -> Self:
+        """Return a copy with the codec of `other`. Closing the copy leaves this object usable."""
+        clone = self.with_codec(other.encode, other.loads or _json.loads)
+        clone.dumps, clone.loads, clone._on_close = other.dumps, other.loads, []
         return clone
 
     def joining(self, current: Current | None) -> Self:
