@@ -5,16 +5,18 @@ from __future__ import annotations
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 
 import psycopg
+from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
 from . import _drivers
 from ._drivers import AsyncFetch, Fetch
 from ._records import Texts
-from ._session_binds import sync_session
+from ._session_binds import connection_of, sync_session
 
 # These are protocols because type checkers treat a class of a missing or untyped package as Any.
 
@@ -116,7 +118,7 @@ class _Bridged:
 
 def default_of(current: Current) -> Any:
     """Return the default connection for a synchronous call, or None."""
-    if _is_async(conn := current()):
+    if is_async_conn(conn := current()):
         raise TypeError(
             f"the default connection is a {_type_name(conn)}, which only an async call can use,"
             " such as async_enqueue"
@@ -127,10 +129,12 @@ def default_of(current: Current) -> Any:
 def async_default_of(current: Current) -> Any:
     """Return the default connection for an async call, or None."""
     conn = current()
-    return conn if conn is None or isinstance(conn, Relay) or _is_async(conn) else _Bridged(conn)
+    return (
+        conn if conn is None or isinstance(conn, Relay) or is_async_conn(conn) else _Bridged(conn)
+    )
 
 
-def _is_async(conn: object) -> bool:
+def is_async_conn(conn: object) -> bool:
     native = isinstance(conn, psycopg.AsyncConnection | psycopg.AsyncCursor)
     return native or bool(_from_async_sqlalchemy(conn) or _from_asyncpg(conn))
 
@@ -150,7 +154,7 @@ def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
         return conn.fetch
     fetch = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
     if fetch is None:
-        advice = _FOR_ASYNC_CONN if _is_async(conn) else ""
+        advice = _FOR_ASYNC_CONN if is_async_conn(conn) else ""
         raise TypeError(
             "conn must be a psycopg Connection or Cursor, a SQLAlchemy Connection or Session,"
             f" or a Django or psycopg2 connection, not {_type_name(conn)}{advice}"
@@ -195,7 +199,45 @@ def transaction_owner(conn: Any) -> Any:
         conn = conn.conn
     if isinstance(conn, psycopg.Cursor | psycopg.AsyncCursor):
         return conn.connection
+    if _is_django(conn):
+        from django.db import connection, connections
+
+        return connections[conn.alias] if conn is connection else conn
     return conn() if hasattr(conn, "session_factory") else conn
+
+
+def sqlalchemy_connection(owner: Any) -> Any:
+    """Return the synchronous Connection of a transaction, or None without SQLAlchemy."""
+    if (session := sqlalchemy_session(owner)) is not None:
+        return connection_of(session)
+    return getattr(owner, "sync_connection", owner if _from_sqlalchemy(owner) else None)
+
+
+def is_open(owner: Any) -> bool:
+    """Return whether a session or connection has a transaction, without beginning one."""
+    with suppress(Exception):  # it is closed, has returned to its pool, or is no connection
+        if method := getattr(owner, "in_transaction", getattr(owner, "is_in_transaction", None)):
+            return bool(method())
+        status = (owner.connection if _is_django(owner) else owner).info.transaction_status
+        return status not in (TransactionStatus.IDLE, TransactionStatus.UNKNOWN)
+    return False
+
+
+def has_unflushed(conn: Any) -> bool:
+    """Return whether `conn` is a session with changes that it has not sent."""
+    if (session := sqlalchemy_session(conn)) is None:
+        return False
+    return bool(session.new or session.deleted or any(map(session.is_modified, session.dirty)))
+
+
+async def first_value(owner: Any, text: str) -> Any:
+    """Run a query on a connection of any kind. With a synchronous one, this does not suspend."""
+    if not is_async_conn(owner):
+        return _Bridged(owner)._fetch(text, {})[0][0]
+    if isinstance(target := async_joined(owner), psycopg.AsyncConnection):
+        cursor = await psycopg.AsyncCursor(target, row_factory=tuple_row).execute(text.encode())
+        return (await cursor.fetchall())[0][0]
+    return (await target(text, {}))[0][0]
 
 
 def _from_sqlalchemy(conn: object) -> Fetch | None:

@@ -180,7 +180,7 @@ def _calling(
         job._state.transaction_error = _transactional.transaction_error(task)
     token = running_job.set((job, task._registry._clients))
     try:
-        yield task, task._registry._around_call(job, call)
+        yield task, _commit_check.around_call(task._registry._around_call(job, call))
     finally:
         job._state.transaction_error = None
         running_job.reset(token)

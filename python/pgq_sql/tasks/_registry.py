@@ -106,11 +106,20 @@ class Tasks(_Registry[S]):
     case, pass both a `Client` and an `AsyncClient` if you make both kinds of call.
 
     `conn` is a function that returns the application's current session or connection. An enqueue
-    runs in its transaction, or in a transaction of its own if the function returns None. If a task
-    enqueues there and returns, and neither it nor the middleware commits, the worker rolls back
-    and the job is dead. A step without `conn` must commit before it returns. A task may call
-    `rollback()` itself. A job that has acked itself stays done, and the error is logged. A drain in
-    a test's transaction omits this check.
+    runs in its transaction, or in a transaction of its own if the function returns None.
+
+    After a task and its middleware, the worker rolls that connection back, unless another running
+    job has it too. A job that would be done is dead if it has left enqueues, writes, row locks or
+    unflushed changes uncommitted, or has left its transaction aborted. A step without `conn` must
+    commit before it returns. Of a session with several engines, only the default one is checked.
+    A test's transaction is exempt.
+
+    A task may call `rollback()` itself. Without SQLAlchemy, a rollback that discards an enqueue
+    must be the task's last statement there, because it otherwise looks like the commit of an
+    aborted transaction. Behind a pooler, it can look so even then.
+
+    A job that has acked itself stays done, and the error is logged. Its later enqueue therefore
+    commits at once, or, if the transaction has written, at the latest when the task returns.
 
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
 

@@ -145,7 +145,8 @@ class OwnConnections:
     async def _put_back(self, conn: AsyncConnection[Any] | None) -> None:
         if conn is None:
             return
-        if self.keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
+        is_idle = conn.pgconn.transaction_status == TransactionStatus.IDLE
+        if self.keep_idle and is_idle and not getattr(conn, "needs_reset", False):
             self._add_idle(conn)
         else:
             await conn.close()

@@ -17,7 +17,15 @@ from psycopg.rows import tuple_row
 from ..._db import _json, _router_guard
 from ..._db._arrays import with_literals
 from ..._db._call_check import call_check
-from ..._db._caller_transaction import AsyncJoinable, Current, async_default_of, async_joined
+from ..._db._caller_transaction import (
+    AsyncJoinable,
+    Current,
+    async_default_of,
+    async_joined,
+    has_unflushed,
+    is_open,
+    transaction_owner,
+)
 from ..._db._conninfo import (
     AsyncPool,
     LateDsn,
@@ -275,30 +283,30 @@ class Database:
     async def begin(self, own: AsyncConnection[Any], first: str) -> AsyncIterator[None]:
         """Like `own.transaction()`, but first run these statements, which have no parameters.
 
-        On the client's own connection they are sent together with BEGIN, which saves a round trip.
+        On the client's own connection they are sent together with BEGIN, which saves a round trip,
+        and the end of the transaction resets the role and the settings.
         """
         text = self.statements.fill(first).replace(b"%%", b"%")
-        if not isinstance(own, OwnConnection) or not is_utf8(own):
+        if not is_utf8(own):
+            text = text.decode().encode(statement_codec(own))
+        if not isinstance(own, OwnConnection):
             async with own.transaction():
                 if first:
                     with translated():
-                        await AsyncCursor(own).execute(
-                            text.decode().encode(statement_codec(own)), prepare=False
-                        )
+                        await AsyncCursor(own).execute(text, prepare=False)
                 yield
             return
+        own.needs_reset = True
         try:
             with translated():
                 await self._own_cursor(own).execute(b"begin; " + text, prepare=False)
             own.in_block = True
             yield
         except BaseException:
-            own.in_block = False
             with suppress(Error):  # the connection is broken, and will be closed
-                await own.rollback()
+                await own.end_block(b"ROLLBACK")
             raise
-        own.in_block = False
-        await own.commit()
+        await own.end_block(b"COMMIT")
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
@@ -351,6 +359,12 @@ class Database:
         text, values = self.statements.call(function, arguments)
         writes = default_writes.get() if conn is None else None
         conn = self._given_or_default(conn)
+        if conn is None or (writes and writes.current is not self.current):
+            writes = None
+        # A job that has committed its ack cannot fail for a missing commit, so the call commits
+        # by itself, unless it belongs with writes of the transaction.
+        if writes and writes.may_be_acked() and not await self._has_written(conn):
+            conn = None
         try:
             rows = await self._rows(conn, text, values)
         except NotAllowed as error:
@@ -358,10 +372,19 @@ class Database:
             raise
         if conn is not None:
             note_jobs(conn, function, arguments, rows)
-            if writes is not None and writes.current is self.current:
-                ((transaction_id,),) = await self._rows(conn, TRANSACTION_ID, {})
-                writes.add(transaction_id, conn)
+            if writes is not None:
+                transaction_id, pid = await self.transaction_id(conn)
+                writes.add(transaction_id, pid, conn)
         return rows
+
+    async def transaction_id(self, conn: AsyncJoinable | None) -> Row:
+        """Return the id of the transaction, or None if it has not written, and its process id."""
+        return (await self._rows(conn, TRANSACTION_ID, {}))[0]
+
+    async def _has_written(self, conn: AsyncJoinable | None) -> bool:
+        if not is_open(transaction_owner(conn)):
+            return False
+        return has_unflushed(conn) or (await self.transaction_id(conn))[0] is not None
 
     async def select(self, conn: AsyncJoinable | None, template: str, values: Values) -> list[Row]:
         """Run a query as `call` runs a function. The query must end with its FROM clause."""

@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 
 from psycopg import AsyncCursor, Cursor
 
+from ..._db._default_writes import default_writes
 from ..._db._statements import JsonText
 from ..._sql_interface._error_fields import read_fields
 from ...client._internal import database_of
@@ -49,6 +50,8 @@ async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
     else:
         with job._claim.acking():  # the connection may be in autocommit mode
             await ack_in([job], database, conn, result)
+        if (writes := default_writes.get()) is not None:
+            writes.ack_id, _ = await resolved(database.transaction_id(conn))
 
 
 async def ack_in(

@@ -44,6 +44,8 @@ class RunningJob(HeldJob):
         job is retried unless the handler catches the exception. Once the block has committed,
         nothing that the handler does or raises undoes the ack.
 
+        Unless the client has a pool, the end of the transaction resets the role and all settings.
+
         A value that the handler returns afterwards is not stored. If a task's return annotation is
         neither None nor Any, this raises InvalidState and the job is dead. Such a task uses
         `transactional=True` of `Tasks.task`.
