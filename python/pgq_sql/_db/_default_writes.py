@@ -11,9 +11,8 @@ from typing import Any
 from ._caller_transaction import Current, sqlalchemy_connection, transaction_owner
 from ._session_jobs import Jobs, jobs_of
 
-TRANSACTION_ID = b"""select id::text, pg_catalog.pg_backend_pid()::text
-from pg_catalog.pg_current_xact_id_if_assigned() id"""
-"""The id is null if the connection commits each statement, or its transaction has only read."""
+TRANSACTION_ID = b"select id::text from pg_catalog.pg_current_xact_id_if_assigned() id"
+"""Returns null if the connection commits each statement, or its transaction has only read."""
 
 
 @dataclass(slots=True)
@@ -21,12 +20,10 @@ class Write:
     """A transaction that has written."""
 
     owner: Any
-    pid: str | None = None
-    """Its server process, if only that can tell a rollback from the commit of an aborted one."""
     jobs: Jobs = field(default_factory=dict)
     """Its jobs, if it belongs to a session."""
     must_commit: bool = False
-    """Whether the task has left it open, or has tried to commit it after an error."""
+    """Whether no rollback by the task can excuse a missing commit."""
 
     def was_discarded(self) -> bool:
         """Return whether something other than a call of `rollback` may have aborted it."""
@@ -54,14 +51,15 @@ class DefaultWrites:
     """The transaction of the job's own ack."""
     listeners: ExitStack = field(default_factory=ExitStack)
 
-    def add(self, transaction_id: str | None, pid: str, conn: object) -> None:
+    def add(self, transaction_id: str | None, conn: object) -> None:
         if transaction_id is None:
             return
         is_new = transaction_id not in self.transactions
         write = self.transactions.setdefault(transaction_id, Write(transaction_owner(conn)))
         write.jobs = jobs_of(conn)
         if (connection := sqlalchemy_connection(write.owner)) is None:
-            write.pid = pid
+            # Without events, a rollback looks like the commit of an aborted transaction.
+            write.must_commit = True
         elif is_new:
             self._watch(connection, write)
 

@@ -1,8 +1,8 @@
 """Rolls the default connection back after a job, and makes a success dead that has not committed.
 
 A commit by the worker would guess what the task means, and a retry would only repeat the work.
-The check has two parts. The inner one accepts the transactions that the task has ended itself,
-also by a rollback. The outer one requires that the middleware has committed the others.
+The check has two parts. The inner one accepts the transactions that the task has committed, or has
+rolled back through SQLAlchemy. The outer one requires that the middleware has committed the others.
 """
 
 from __future__ import annotations
@@ -28,13 +28,8 @@ from ._task import Registry
 
 Handler = Callable[[Any], Any]
 
-# psycopg may deallocate its prepared statements after a rollback.
-_STATUSES = """select id, pg_catalog.pg_xact_status(id::xid8), given.pid = '' or exists (
-  select from pg_catalog.pg_stat_get_activity(nullif(given.pid, '')::integer)
-  where query ~* '^(rollback|deallocate all);?$')
-from rows from (pg_catalog.unnest(pg_catalog.string_to_array(%(ids)s::text, ',')),
-  pg_catalog.unnest(pg_catalog.string_to_array(%(pids)s::text || ',', ','))) given (id, pid)
-where id is not null"""
+_STATUSES = """select id, pg_catalog.pg_xact_status(id::xid8)
+from pg_catalog.unnest(pg_catalog.string_to_array(%(ids)s::text, ',')) id"""
 _ID_IF_WRITTEN = "select pg_catalog.pg_current_xact_id_if_assigned()::text::bigint"
 _ID = "select pg_catalog.pg_current_xact_id()::text::bigint"
 _FAILED = "failed"
@@ -42,7 +37,8 @@ _FAILED = "failed"
 
 _HINT = (
     "Commit in the task or in a middleware, or enqueue with using(autocommit=True). After a"
-    " database error, roll back, or continue from a savepoint."
+    " database error, roll back, or continue from a savepoint. To roll back an enqueue without"
+    " SQLAlchemy, pass the connection with using(conn=...)."
 )
 
 _uses: ContextVar[Uses | None] = ContextVar("pgq_sql.default_uses", default=None)
@@ -242,8 +238,8 @@ async def _written(uses: Uses, use: Use) -> str | None:
 
 async def _forget_ended(clients: Clients, job: HeldJob) -> None:
     if (writes := default_writes.get()) is not None:
-        for key, status, may_be_rollback in await _statuses(clients, job, writes):
-            is_meant = may_be_rollback and not writes.transactions[key].was_discarded()
+        for key, status in await _statuses(clients, job, writes):
+            is_meant = not writes.transactions[key].was_discarded()
             if status == "committed" or (status == "aborted" and is_meant):
                 del writes.transactions[key]
 
@@ -253,7 +249,7 @@ async def _require_committed(
 ) -> None:
     if (writes := default_writes.get()) is None:
         return
-    for key, status, _ in await _statuses(clients, job, writes):
+    for key, status in await _statuses(clients, job, writes):
         has_lost |= status != "committed"
         if status == "in progress":  # a task that catches a step's error could commit it
             await uses.roll_back(uses.add(writes.transactions[key].owner))
@@ -267,10 +263,9 @@ async def _require_committed(
 
 
 async def _statuses(clients: Clients, job: HeldJob, writes: DefaultWrites) -> list[Any]:
-    """Return each transaction's id, its status, and whether a rollback may have ended it."""
-    if not (found := writes.transactions.copy()):
+    """Return the id and the status of each transaction."""
+    if not (ids := ",".join(writes.transactions)):
         return []
     client: Any = clients.sync if isinstance(job, RunningJob) else clients.async_
-    pids = ",".join(write.pid or "" for write in found.values())
-    query = database_of(autocommitting(client)).query(_STATUSES, ids=",".join(found), pids=pids)
+    query = database_of(autocommitting(client)).query(_STATUSES, ids=ids)
     return list(await resolved(query))

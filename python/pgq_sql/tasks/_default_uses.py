@@ -70,10 +70,12 @@ class Uses:
         """Return whether the connection has an open transaction that no other job is using."""
         if not is_open(use.owner):
             return False
-        keys = [key for key, one in list(self.found.items()) if one is use]
-        if any(key in other.found for other in _running.copy() - {self} for key in keys):
-            _warn_once(self._current)
-            return False
+        for other in _running.copy() - {self}:
+            for key, one in list(other.found.items()):
+                # After its task, a job's scope may have ended, and a new one may have the same key.
+                if one.owner is use.owner or (other.in_task and self.found.get(key) is use):
+                    _warn_once(self._current)
+                    return False
         return True
 
     async def roll_back(self, use: Use) -> None:

@@ -114,12 +114,13 @@ class Tasks(_Registry[S]):
     commit before it returns. Of a session with several engines, only the default one is checked.
     A test's transaction is exempt.
 
-    A task may call `rollback()` itself. Without SQLAlchemy, a rollback that discards an enqueue
-    must be the task's last statement there, because it otherwise looks like the commit of an
-    aborted transaction. Behind a pooler, it can look so even then.
+    A task may call `rollback()` itself. Without SQLAlchemy, that makes the job dead if it discards
+    an enqueue, because it looks like the commit of an aborted transaction. An enqueue that was
+    given the connection with `using(conn=...)` may be rolled back.
 
     A job that has acked itself stays done, and the error is logged. Its later enqueue therefore
-    commits at once, or, if the transaction has written, at the latest when the task returns.
+    commits at once, unless the transaction has written. In that case, the worker commits both when
+    the task returns, and discards both if the task raises.
 
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
 

@@ -112,6 +112,8 @@ def test_closing_a_connection_is_no_rollback(client, conn, database, session, ki
 
         job = start(tasks, charge)
         tasks.worker(["q"]).run(until_idle=True)
+        if (kind, end) == ("psycopg", "rollback"):  # only SQLAlchemy reports a rollback
+            expected = ("dead", 0)
         assert outcome(client, conn, job) == expected
 
 

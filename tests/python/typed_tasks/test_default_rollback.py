@@ -188,6 +188,34 @@ def test_a_shared_connection_is_not_rolled_back(client, conn, database, session,
     assert caplog.text.count("share a default connection") == 1
 
 
+def test_a_scope_that_has_ended_is_not_shared(client, conn, session, caplog):
+    """Flask names a scope by the `id` of its context, which a later context can get."""
+    scoped = scoped_session(session.session_factory, scopefunc=lambda: "reused")
+    first_ended, second_ended = threading.Event(), threading.Event()
+
+    def outer(handler):
+        def call(job):
+            is_first = job.job_id == first.job_id
+            if not is_first:
+                first_ended.wait(60)
+            try:
+                return handler(job)
+            finally:
+                scoped.remove()
+                (first_ended if is_first else second_ended).set()
+                second_ended.wait(60)
+
+        return call
+
+    tasks = Tasks(client, conn=lambda: scoped, middleware=[outer])
+    first = tasks.task("read", queue="q")(lambda: None).using(autocommit=True).enqueue()
+    book = tasks.task("book", queue="q")(lambda: execute(scoped, INSERT))
+    job = book.using(autocommit=True).enqueue()
+    run(tasks, concurrency=2)
+    assert outcome(conn, job) == ("dead", 0, 0)
+    assert "share a default connection" not in caplog.text
+
+
 def test_a_drain_keeps_the_changes_of_the_test(client, conn, session):
     tasks, job = define(client, session, lambda _: None)
     session.add(Booking(id=1))
@@ -196,20 +224,31 @@ def test_a_drain_keeps_the_changes_of_the_test(client, conn, session):
     assert outcome(conn, job) == ("done", 1, 0)
 
 
-@pytest.mark.parametrize(
-    ("end", "state"), [("commit", "dead"), (None, "dead"), ("rollback", "done")]
-)
-def test_a_caught_error_does_not_lose_an_enqueue(client, conn, default, end, state):
+@pytest.mark.parametrize("ends", ["", "commit", "rollback", "commit rollback"])
+def test_a_caught_error_does_not_lose_an_enqueue(client, conn, default, ends):
     def book(mail):
         mail.enqueue()
         with suppress(*ERRORS):
             execute(default, "select 1 / 0")
-        if end:
+        for end in ends.split():
             getattr(default, end)()
+            execute(default, "select 1")
 
     tasks, job = define(client, default, book)
     run(tasks)
-    assert outcome(conn, job) == (state, 0, 0)
+    is_meant = ends == "rollback" and not isinstance(default, psycopg.Connection)
+    assert outcome(conn, job) == ("done" if is_meant else "dead", 0, 0)
+
+
+def test_an_enqueue_with_conn_may_be_rolled_back(client, conn, default):
+    def book(mail):
+        mail.using(conn=default).enqueue()
+        default.rollback()
+        execute(default, "select 1")
+
+    tasks, job = define(client, default, book)
+    run(tasks)
+    assert outcome(conn, job) == ("done", 0, 0)
 
 
 @pytest.mark.parametrize("before", [None, "select 1", INSERT])

@@ -155,6 +155,13 @@ def test_retry_for_outlasts_the_queue_but_not_the_jobs_own_limit(client, caplog)
     assert client.get_job(own).state == "dead"
 
 
+def test_a_postponed_job_gets_the_options_and_keeps_its_attempt(client):
+    job_id = client.enqueue("q", {"unknown": 1}, headers={"task": charge.name}).job_id
+    in_threads(client)
+    job = client.get_job(job_id)
+    assert (job.state, job.max_attempts) == ("scheduled", 1)
+
+
 def test_a_removed_option_stays_removed(client, conn):
     silent, patient = charge.using(on_failure=None), charge.using(max_attempts=None)
     dying = [silent.enqueue(), *silent.enqueue_many([silent.prepare()])]

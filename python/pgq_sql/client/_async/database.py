@@ -373,18 +373,18 @@ class Database:
         if conn is not None:
             note_jobs(conn, function, arguments, rows)
             if writes is not None:
-                transaction_id, pid = await self.transaction_id(conn)
-                writes.add(transaction_id, pid, conn)
+                writes.add(await self.transaction_id(conn), conn)
         return rows
 
-    async def transaction_id(self, conn: AsyncJoinable | None) -> Row:
-        """Return the id of the transaction, or None if it has not written, and its process id."""
-        return (await self._rows(conn, TRANSACTION_ID, {}))[0]
+    async def transaction_id(self, conn: AsyncJoinable | None) -> str | None:
+        """Return the id of the transaction, or None if it has not written."""
+        found: str | None = (await self._rows(conn, TRANSACTION_ID, {}))[0][0]
+        return found
 
     async def _has_written(self, conn: AsyncJoinable | None) -> bool:
         if not is_open(transaction_owner(conn)):
             return False
-        return has_unflushed(conn) or (await self.transaction_id(conn))[0] is not None
+        return has_unflushed(conn) or await self.transaction_id(conn) is not None
 
     async def select(self, conn: AsyncJoinable | None, template: str, values: Values) -> list[Row]:
         """Run a query as `call` runs a function. The query must end with its FROM clause."""

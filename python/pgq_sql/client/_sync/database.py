@@ -369,18 +369,18 @@ class Database:
         if conn is not None:
             note_jobs(conn, function, arguments, rows)
             if writes is not None:
-                transaction_id, pid = self.transaction_id(conn)
-                writes.add(transaction_id, pid, conn)
+                writes.add(self.transaction_id(conn), conn)
         return rows
 
-    def transaction_id(self, conn: Joinable | None) -> Row:
-        """Return the id of the transaction, or None if it has not written, and its process id."""
-        return (self._rows(conn, TRANSACTION_ID, {}))[0]
+    def transaction_id(self, conn: Joinable | None) -> str | None:
+        """Return the id of the transaction, or None if it has not written."""
+        found: str | None = (self._rows(conn, TRANSACTION_ID, {}))[0][0]
+        return found
 
     def _has_written(self, conn: Joinable | None) -> bool:
         if not is_open(transaction_owner(conn)):
             return False
-        return has_unflushed(conn) or (self.transaction_id(conn))[0] is not None
+        return has_unflushed(conn) or self.transaction_id(conn) is not None
 
     def select(self, conn: Joinable | None, template: str, values: Values) -> list[Row]:
         """Run a query as `call` runs a function. The query must end with its FROM clause."""

@@ -51,7 +51,7 @@ async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
         with job._claim.acking():  # the connection may be in autocommit mode
             await ack_in([job], database, conn, result)
         if (writes := default_writes.get()) is not None:
-            writes.ack_id, _ = await resolved(database.transaction_id(conn))
+            writes.ack_id = await resolved(database.transaction_id(conn))
 
 
 async def ack_in(
