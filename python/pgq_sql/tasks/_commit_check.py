@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import Any
+from typing import Any, NoReturn
 
 from .._db._caller_transaction import Current, first_value, has_unflushed, is_async_conn, is_open
 from .._db._default_writes import DefaultWrites, Write, default_writes
@@ -30,15 +30,21 @@ Handler = Callable[[Any], Any]
 
 _STATUSES = """select id, pg_catalog.pg_xact_status(id::xid8)
 from pg_catalog.unnest(pg_catalog.string_to_array(%(ids)s::text, ',')) id"""
-_ID_IF_WRITTEN = "select pg_catalog.pg_current_xact_id_if_assigned()::text::bigint"
+# A rollback to a savepoint keeps the transaction's id, but releases the locks of its writes.
+_ID_IF_WRITTEN = """select case when id is not null and exists (
+  select from pg_catalog.pg_locks l
+  left join pg_catalog.pg_class c on c.oid = l.relation
+  where l.pid = pg_catalog.pg_backend_pid() and l.locktype in ('relation', 'object')
+    and l.mode <> 'AccessShareLock' and c.relkind is distinct from 'S'
+) then id::text::bigint end from pg_catalog.pg_current_xact_id_if_assigned() id"""
 _ID = "select pg_catalog.pg_current_xact_id()::text::bigint"
 _FAILED = "failed"
 """Stands for the id of a transaction that is aborted or disconnected, and may have written."""
 
 _HINT = (
-    "Commit in the task or in a middleware, or enqueue with using(autocommit=True). After a"
-    " database error, roll back, or continue from a savepoint. To roll back an enqueue without"
-    " SQLAlchemy, pass the connection with using(conn=...)."
+    "Commit in the task or in a middleware, or enqueue with using(autocommit=True). A rollback also"
+    " releases row locks. After a database error, roll back, or continue from a savepoint. To roll"
+    " back an enqueue without SQLAlchemy, pass the connection with using(conn=...)."
 )
 
 _uses: ContextVar[Uses | None] = ContextVar("pgq_sql.default_uses", default=None)
@@ -111,6 +117,13 @@ def around_middleware(registry: Registry, handler: Handler, is_async: bool) -> H
                     await uses.end()
 
     return async_call if is_async else call
+
+
+async def before_ack(registry: Registry, job: HeldJob) -> None:
+    """Check a transactional task while it can still fail, unless a middleware may commit later."""
+    uses = _uses.get()
+    if uses and not registry._get_middleware() and await _has_written(uses, uses.find()):
+        _fail(job, "the task", "Write on the connection that the task receives as its argument.")
 
 
 @asynccontextmanager
@@ -254,12 +267,16 @@ async def _require_committed(
         if status == "in progress":  # a task that catches a step's error could commit it
             await uses.roll_back(uses.add(writes.transactions[key].owner))
     if has_lost:
-        job._state.retries = False
-        raise InvalidState(
-            f"{subject} did not commit the default connection, so the writes, jobs, signals or"
-            " cancels that it sent there were not saved",
-            hint=hint,
-        )
+        _fail(job, subject, hint)
+
+
+def _fail(job: HeldJob, subject: str, hint: str) -> NoReturn:
+    job._state.retries = False
+    raise InvalidState(
+        f"{subject} did not commit the default connection, so the writes, row locks, jobs, signals"
+        " or cancels that it sent there were not saved",
+        hint=hint,
+    )
 
 
 async def _statuses(clients: Clients, job: HeldJob, writes: DefaultWrites) -> list[Any]:

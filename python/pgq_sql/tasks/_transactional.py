@@ -10,10 +10,11 @@ from typing import Any
 
 from .._db._json import NULL
 from ..errors import InvalidState
-from ..worker._internal import is_success
+from ..worker._internal import is_success, run_blocking
 from ..worker._job._held_job import HeldJob
 from ._clients import task_transaction
 from ._codec import Codec
+from ._commit_check import before_ack
 from ._current import async_current_job, current_job, require_running
 from ._definition import is_async_task
 from ._task import AnyTask, TransactionalTask
@@ -54,6 +55,7 @@ def _run(task: AnyTask, call: Callable[[object], Any], encode: Encode) -> object
     with job.transaction() as conn:
         with _inside(task, job):
             result = _result(task, job, call(conn), encode)
+        run_blocking(before_ack(task._registry, job))
         job.ack(conn=conn, result=result)
     return result
 
@@ -63,6 +65,7 @@ async def _async_run(task: AnyTask, call: Callable[[object], Any], encode: Encod
     async with job.transaction() as conn:
         with _inside(task, job):
             result = _result(task, job, await call(conn), encode)
+        await before_ack(task._registry, job)
         await job.ack(conn=conn, result=result)
     return result
 

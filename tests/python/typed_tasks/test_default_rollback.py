@@ -152,6 +152,35 @@ def test_a_session_for_each_coroutine(client, conn, database, session, work, fai
             one.pgconn.finish()
 
 
+@pytest.mark.parametrize(("after", "state"), [("select 1", "done"), (INSERT, "dead")])
+def test_a_write_that_a_savepoint_has_undone_needs_no_commit(client, conn, session, after, state):
+    conn.execute(
+        "create table seen (id serial, key integer unique); insert into seen values (9, 1)"
+    )
+
+    def book(_):
+        with suppress(DBAPIError), session.begin_nested():
+            execute(session, "insert into seen (key) values (1)")
+        execute(session, after)
+
+    tasks, job = define(client, session, book)
+    run(tasks)
+    assert outcome(conn, job) == (state, 0, 0)
+
+
+def test_a_transactional_task_fails_before_its_ack(client, conn, session, work):
+    tasks = Tasks(client, conn=lambda: session)
+
+    @tasks.task(queue="q", transactional=True)
+    def book(own: psycopg.Connection) -> None:
+        own.execute(INSERT)
+        execute(session, INSERT)
+
+    job = book.using(autocommit=True).enqueue()
+    work(tasks)
+    assert outcome(conn, job) == ("dead", 0, 0)
+
+
 def test_an_unreachable_connection_is_no_error(client):
     def current():
         raise RuntimeError("outside of a context")
