@@ -37,8 +37,13 @@ except ImportError as error:
 config = context.config
 options = {"schema": _install.SCHEMA, **context.get_x_argument(as_dictionary=True)}
 schema = options.pop("schema")
+force = options.pop("force", "false")
 if options:
-    raise CommandError(f"unknown option -x {', '.join(options)}: there is schema=NAME")
+    raise CommandError(
+        f"unknown option -x {', '.join(options)}: there are schema=NAME and force=true"
+    )
+if force not in ("true", "false"):
+    raise CommandError(f"-x force must be true or false, not {force}")
 
 
 def offline() -> None:
@@ -83,7 +88,7 @@ def run(**target: Any) -> None:
         check(migration, _install.prelude(schema, stamping=is_stamp))
         reached.append(migration.get_current_heads())
         if migration.as_sql or not is_past_head(migration, reached[-1]):
-            check(migration, _install.prepare(*span(migration, reached[-1])))
+            check(migration, _install.prepare(*span(migration, reached[-1]), force=force == "true"))
             context.run_migrations()
         check(migration, (*(() if reached[-1] else _install.remove()), *_install.postlude()))
         if not migration.as_sql:

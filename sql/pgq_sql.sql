@@ -321,7 +321,8 @@ set local pgq_install.added_functions = '{
 "_crash_findings()", "_crash_limit(bigint)", "_crashes_until_isolated()",
 "_cron_days(bigint[],date)", "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
 "_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
-"_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
+"_dead_letter_exhausted(bigint[])", "_dead_letter_expired(bigint[])",
+"_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
 "_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
 "_death_findings()",
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
@@ -535,12 +536,12 @@ set local pgq_install.added_functions = '{
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
-"_predecessor_mark()", "_predecessor_of(bigint,bigint,text)", "_prepare_first_registration()",
-"_preview_dependents(bigint[])", "_priority_of(bigint)", "_privilege_findings()",
-"_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
-"_prune_parked_ranks(bigint,text,bigint)", "_prune_schedule(text,timestamp with time zone)",
-"_prune_unlisted(text)", "_publish_each(queue[],job_request)",
-"_purge_by_own_retention(bigint,integer)",
+"_postponed_side_rows(bigint[])", "_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
+"_prepare_first_registration()", "_preview_dependents(bigint[])", "_priority_of(bigint)",
+"_privilege_findings()", "_producer_clock(bigint)",
+"_producer_horizon(bigint,timestamp with time zone)", "_prune_parked_ranks(bigint,text,bigint)",
+"_prune_schedule(text,timestamp with time zone)", "_prune_unlisted(text)",
+"_publish_each(queue[],job_request)", "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
 "_purge_dead_jobs(queue,integer)",
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
@@ -668,7 +669,7 @@ set local pgq_install.added_functions = '{
 "_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
 "_sweep_queues(bigint[],integer)", "_sweep_retry_states(integer)", "_sweep_run_limits(integer)",
 "_sweep_second(double precision)", "_sweep_side_rows(integer)",
-"_sweep_side_table(regclass,integer,interval,boolean,name)", "_sweep_step_failures(integer)",
+"_sweep_side_table(regclass,integer,interval,text[],name)", "_sweep_step_failures(integer)",
 "_sweep_steps(integer)", "_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)",
 "_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
 "_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
@@ -893,7 +894,7 @@ set local pgq_install.added_relations = '{
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
 {death_count,b7d035217419e862b8545de4f1bdca52},
 {declared_schedule,232280c1049aea1726b4050a35d5542a}, {dedup,e6b4034e42c98ffc40632daafd582462},
-{dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
+{dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {discarded_job,b4afb7c42cde1e8ae9508e7c0a61422b},
 {done_job,0db58fe07e06cbf60c14ca1ec479c4c8}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
 {dormant_schedules,b9d35f3705a4c59de816e4c3179b68cd}, {epoch,f13ebe6408fb043f6dbd8f1c820e7f40},
@@ -1560,17 +1561,24 @@ comment on column stopped_attempt.job_id is 'Id of the job, which may have ended
 comment on column stopped_attempt.number is
   'Position in the error history. The entry may have been removed since.';
 
--- discarded_job: the jobs that have left history early, and may still have side rows.
+-- discarded_job: the jobs that have left dead_job, or have left history early, and have side rows.
 --
--- A sweep checks the side rows of a done job only when its history expires. The deletion of the job
--- skips those that are locked, and may not lock its external ids. _sweep_discarded_jobs finds them
--- through this table.
+-- Sweeps do not check the side rows of a dead job, and check those of a done job only when its
+-- history expires. A redrive keeps these rows. A deletion skips those that are locked, and may not
+-- lock the external ids. _sweep_discarded_jobs finds them through this table.
+--
+-- The index is not unique, because an insert would then wait for a sweep that deletes an equal row.
 create table discarded_job (
-  job_id bigint primary key
+  job_id bigint not null
 );
 
-comment on table discarded_job is 'Jobs that have left history early and may still have side rows.';
-comment on column discarded_job.job_id is 'Id of the deleted job.';
+create index discarded_job_id on discarded_job (job_id);
+
+-- Without a primary key, a published table needs this to allow deletes.
+alter table discarded_job replica identity full;
+
+comment on table discarded_job is 'Jobs whose side rows the next sweep must check.';
+comment on column discarded_job.job_id is 'Id of the job.';
 
 -- run_limit: the max_run_time of jobs (token 0), and the deadlines of their attempts.
 --
@@ -2135,8 +2143,7 @@ create table dead_job (
   retry_jitter numrange,
   headers jsonb,
   payload jsonb not null,
-  reason text not null check (
-    reason in ('failed', 'max attempts exceeded', 'expired', 'parent died', 'queue dropped')),
+  reason text not null,
   error text,
   dead_at timestamptz not null,
   blocks boolean not null default false
@@ -2188,7 +2195,7 @@ comment on column dead_job.retry_jitter is
 comment on column dead_job.headers is 'JSON object of metadata from the producer, or null.';
 comment on column dead_job.payload is 'JSON payload from the producer.';
 comment on column dead_job.reason is
-  'failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'failed, max attempts exceeded, max crashes reached, expired, parent died or queue dropped.';
 comment on column dead_job.error is 'Error of the last attempt, at most 8192 characters.';
 comment on column dead_job.dead_at is 'Database time when the job died.';
 comment on column dead_job.blocks is
@@ -4680,7 +4687,7 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
-    ('discarded_job_pkey', 'discarded_job', 'primary',
+    ('discarded_job_id', 'discarded_job', 'plain',
       '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),
@@ -4914,6 +4921,7 @@ begin
     '_cost_of_review()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
+    '_dead_letter_exhausted(bigint[])',
     '_death_findings()',
     '_declaration_items(schedule_declaration,jsonb[],boolean)',
     '_declare_definition(jsonb,text,text[])',
@@ -5032,6 +5040,7 @@ begin
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
     '_postpone(bigint[],bigint[],text[])',
+    '_postponed_side_rows(bigint[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
@@ -5098,7 +5107,7 @@ begin
     '_store_schedule(schedule,jsonb,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
-    '_sweep_side_table(regclass,integer,interval,boolean,name)',
+    '_sweep_side_table(regclass,integer,interval,text[],name)',
     '_sweep_stopped_attempts(integer)',
     '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
@@ -11598,8 +11607,10 @@ as $$
 begin
   insert into job_error (
     job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error, details)
-  select new_id, e.number, e.failed_job_id, e.failed_at, e.sweep_at, e.attempt, e.worker, e.error,
-    e.details
+  select new_id, e.number, e.failed_job_id, e.failed_at,
+    -- The check of a job that has just been redriven may still be postponed forever.
+    case when e.number = 1 then least(e.sweep_at, _now() + interval '24 hours') end,
+    e.attempt, e.worker, e.error, e.details
   from job_error e
   where e.job_id = old_id
   on conflict do nothing;
@@ -11633,8 +11644,9 @@ comment on function _delete_done_job is 'Private: deletes a job''s history row, 
 -- and returns the number of days that they belonged to.
 --
 -- Locks:  the deleted rows.
--- Notes:  For claims, and for partitions that also hold unexpired rows: done_job_long, and a
---         partition of the ring that was used again before a sweep truncated it.
+-- Notes:  For claims, for partitions that a sweep cannot lock, and for those that also hold
+--         unexpired rows: done_job_long, and a partition of the ring that was used again before a
+--         sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
 --         _purge_dead_jobs, the stored size counts. n rows spend all the bytes, which tells the
 --         caller that work is left.
@@ -11939,10 +11951,11 @@ language sql
 stable
 as $$
   select coalesce(
+    -- Whatever deletes the row of dead_job calls _record_discarded_jobs, which resumes the checks.
+    (select timestamptz 'infinity' from dead_job d where d.id = _next_side_row_check.job_id),
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
     -- restored. A discard misses an external id that a concurrent producer gives the job through
-    -- its dedup key, so check at least every 14 days. That also keeps the time finite, as
-    -- _with_postponed_side_rows requires.
+    -- its dedup key, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),
@@ -12016,6 +12029,57 @@ end
 $$;
 
 comment on function _note_custom_lease is 'Private: ensures that custom_lease covers the leases of a claim with its own visibility_timeout, and returns that timeout. For a day or more it returns null instead, and the claim must call _start_custom_lease for each job.';
+
+-- _postponed_side_rows: returns the side rows of these jobs whose next check a sweep may have put
+-- off until the job's history expires, or for as long as the job is dead.
+--
+-- Notes:  A row that is due counts too, because a concurrent sweep may be postponing it.
+--         IS TRUE keeps a condition from using the partial index on sweep_at.
+create or replace function _postponed_side_rows(ids bigint[])
+returns table (side_table regclass, address tid, job_id bigint)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s.tableoid::regclass, s.ctid, s.job_id from attempt_start s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_error s where s.job_id = any (ids) and s.number = 1
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_step s
+  where s.job_id = any (ids) and (s.sweep_at is not null) is true
+  union all
+  select s.tableoid, s.ctid, s.job_id from step_failure s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from retry_state s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from run_limit s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_retention s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from failure_hook s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from follow_up s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.letter_id from follow_up s where s.letter_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, x.job_id
+  from job_external_id x
+  cross join lateral (
+    select f.tableoid, f.ctid from job_external_id f
+    where f.external_id = x.external_id and f.queue_id = x.queue_id and f.number = 1
+    offset 0
+  ) s
+  where x.job_id = any (ids);
+end
+$$;
+
+comment on function _postponed_side_rows is 'Private: returns the side rows of these jobs whose next check a sweep may have put off until the job''s history expires, or for as long as the job is dead.';
 
 -- _record_errors: adds the current attempt of each job to its error history.
 --
@@ -12262,10 +12326,12 @@ comment on function _sweep_errors is 'Private: checks up to n error histories, d
 -- _sweep_history: removes history that expired before today (UTC), and returns the number of days
 -- removed.
 --
--- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
---         cannot be locked within 20 ms is left for the next call.
+-- Locks:  each truncated partition, exclusively, until the transaction ends; as
+--         _delete_expired_history.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
+--         Overlapping readers can keep a partition locked forever. If the lock is not granted
+--         in 20 ms, one batch of rows is deleted instead, and the next call tries the lock again.
 create or replace function _sweep_history()
 returns bigint
 language plpgsql
@@ -12279,6 +12345,8 @@ declare
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
+  holds_lock boolean := false;
+  is_in_use boolean := false;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
   if not _try_history_lock() then
@@ -12305,13 +12373,27 @@ begin
       continue when coalesce(pg_relation_size(part), 0) = 0;
       execute format('lock table %s in access exclusive mode', part);
       -- An ack may have written to the partition before the lock was granted.
-      continue when (upper(_expiry_days(part)) <= today) is not true;
-      execute format('truncate %1$s; analyze %1$s', part);
-      removed := removed + 1;
+      if upper(_expiry_days(part)) <= today then
+        execute format('truncate %1$s; analyze %1$s', part);
+        removed := removed + 1;
+      end if;
+      holds_lock := true;
     exception when lock_not_available or object_in_use then
+      is_in_use := true;
       exit;
     end;
   end loop;
+
+  -- Readers would wait for the deletion behind an exclusive lock, so the next call does it then.
+  if is_in_use and not holds_lock then
+    foreach part in array expired loop
+      begin
+        removed := removed + _delete_expired_history(part, today, 100000);
+      exception when lock_not_available then
+        null;
+      end;
+    end loop;
+  end if;
   return removed;
 end
 $$;
@@ -12323,15 +12405,14 @@ comment on function _sweep_history is 'Private: removes history that expired bef
 --
 -- Locks:  those rows (SKIP LOCKED).
 -- Notes:  A row that stays is checked again after `period`, or if that is null, at the time that
---         _next_side_row_check chooses.
---         With `until_ack`, a done job does not keep its rows. A cancelled one still does, because
---         it can be restored.
+--         _next_side_row_check chooses. As there, the rows of a dead job are not checked again.
+--         `states` has those states of _stored_job in which a job keeps its rows.
 --         `other_id` names a column with the id of a second job that keeps the row.
 create or replace function _sweep_side_table(
   side_table regclass,
   n integer,
   period interval default null,
-  until_ack boolean default false,
+  states text[] default '{live,dead,acked,cancelled}',
   other_id name default null
 )
 returns boolean
@@ -12363,16 +12444,19 @@ begin
     where s.ctid = any ($1) and not exists (
       select
       from (select s.job_id union select s.%s) keeper (id), _stored_job(keeper.id, $2) j
-      where not ($3 and j.state = 'acked')
+      where j.state = any ($3)
       offset 0)
     $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
-  using due, clock, until_ack;
+  using due, clock, states;
   execute format($sql$
     update %s s
-    set sweep_at = coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2)))
+    set sweep_at = case
+      when 'dead' = any ($4)
+        and exists (select from dead_job d where d.id in (s.job_id, s.%s) offset 0) then 'infinity'
+      else coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2))) end
     where s.ctid = any ($1)
-    $sql$, side_table)
-  using due, clock, period;
+    $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
+  using due, clock, period, states;
   return cardinality(due) = n;
 end
 $$;
@@ -12480,39 +12564,6 @@ as $$
 $$;
 
 comment on function _try_history_lock is 'Private: returns whether this transaction is the one that may remove expired history.';
-
--- _with_postponed_side_rows: returns those of the jobs that have a side row whose next check
--- _next_side_row_check may have chosen.
---
--- Notes:  A row that is due counts too, because a concurrent sweep may be postponing it.
-create or replace function _with_postponed_side_rows(ids bigint[])
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return array(
-    select s.job_id from attempt_start s where s.job_id = any (ids)
-    union
-    select e.job_id from job_error e where e.job_id = any (ids)
-    union
-    select s.job_id from job_step s where s.job_id = any (ids)
-    union
-    select f.job_id from step_failure f where f.job_id = any (ids)
-    union
-    select s.job_id from retry_state s where s.job_id = any (ids)
-    union
-    -- _sweep_discarded_jobs sets the time to -infinity.
-    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
-end
-$$;
-
-comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
 
 -- _add_dead_scan: adds a range to dead_scan.
 --
@@ -15372,6 +15423,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   due record;
+  holder bigint;
   checked integer := 0;
 begin
   for due in
@@ -15382,12 +15434,19 @@ begin
     for update skip locked
   loop
     checked := checked + 1;
-    if _external_id_holder(due.queue_id, due.external_id) is null then
+    holder := _external_id_holder(due.queue_id, due.external_id);
+    if holder is null then
       delete from job_external_id x
       where x.external_id = due.external_id and x.queue_id = due.queue_id;
     else
+      -- _postponed_side_rows finds the id only through a job that one of its rows names.
+      holder := (
+        select x.job_id from job_external_id x
+        where x.external_id = due.external_id and x.queue_id = due.queue_id
+          and (x.job_id = holder) is true
+        limit 1);
       update job_external_id x
-      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
+      set sweep_at = (select * from _next_side_row_check(holder, x.created_at, clock))
       where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
     end if;
   end loop;
@@ -15780,7 +15839,9 @@ begin
       perform _record_start(ended.job_id, ended.token, ended.started_at);
     end if;
   end loop;
-  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  update run_limit r
+  set sweep_at = (select * from _next_side_row_check(r.job_id, null, clock))
+  where r.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -20215,7 +20276,8 @@ begin
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
   -- With these reasons, the job's own worker has ended it, or it is not running.
-  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+  perform _notify_running(ids)
+  where reason not in ('failed', 'max attempts exceeded', 'max crashes reached');
 
   -- Delete each job, and insert either its dead letter or its row of dead_job.
   with removed as (
@@ -20330,11 +20392,11 @@ $$;
 
 comment on function _move_to_dead is 'Private: replaces jobs with dead letters or dead_job rows and returns their number. A job becomes a dead letter if its queue''s dead-letter queue is in dlq_ids.';
 
--- _record_discarded_jobs: makes the next sweep delete the side rows that remain of jobs that have
--- left history early.
+-- _record_discarded_jobs: makes the next sweep check the side rows of jobs that have left dead_job,
+-- or have left history early.
 --
 -- Locks:  the new rows of discarded_job.
--- Notes:  Call it after _delete_side_rows.
+-- Notes:  If the jobs are deleted, call it after _delete_side_rows.
 create or replace function _record_discarded_jobs(ids bigint[])
 returns void
 language plpgsql
@@ -20343,12 +20405,11 @@ set search_path from current
 as $$
 begin
   insert into discarded_job (job_id)
-  select unnest(_with_postponed_side_rows(ids))
-  on conflict do nothing;
+  select distinct s.job_id from _postponed_side_rows(ids) s;
 end
 $$;
 
-comment on function _record_discarded_jobs is 'Private: makes the next sweep delete the side rows that remain of jobs that have left history early.';
+comment on function _record_discarded_jobs is 'Private: makes the next sweep check the side rows of jobs that have left dead_job, or have left history early.';
 
 -- _release_keys_and_slots: releases the dedup keys and group slots of deleted jobs, and notifies
 -- the idle consumers of queues with max_running.
@@ -20711,11 +20772,12 @@ $$;
 
 comment on function _scan_dead_letters is 'Private: reads up to `bound` live jobs of a dead-letter queue, latest first.';
 
--- _sweep_discarded_jobs: deletes the remaining side rows of up to n jobs in discarded_job, and
--- returns whether more may be due.
+-- _sweep_discarded_jobs: makes the side rows of up to n jobs in discarded_job due, and returns
+-- whether more jobs may be left.
 --
--- Locks:  the rows of discarded_job and the first rows of external ids (SKIP LOCKED); as
---         _delete_side_rows.
+-- Locks:  the rows of discarded_job and those side rows (SKIP LOCKED).
+-- Notes:  A job with a locked row stays in the table, because a sweep that still saw it as dead or
+--         done may be postponing that row.
 create or replace function _sweep_discarded_jobs(n integer)
 returns boolean
 language plpgsql
@@ -20727,35 +20789,39 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
-  ids constant bigint[] := array(
-    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
-  gone bigint[];
-  skipped bigint[];
+  entries tid[];
+  ids bigint[];
+  side record;
+  locked tid[];
+  skipped bigint[] := '{}'::bigint[];
 begin
-  if cardinality(ids) = 0 then
+  select array_agg(x.ctid), array_agg(x.job_id) into entries, ids
+  from (
+    select d.ctid, d.job_id from discarded_job d order by d.job_id limit n for update skip locked
+  ) x;
+  if entries is null then
     return false;
   end if;
-  -- An import can bring a job back with the same id.
-  gone := array(
-    select x.id from unnest(ids) x (id)
-    where not exists (select from _stored_job(x.id, clock) offset 0));
-  perform _delete_side_rows(gone);
-  -- _sweep_external_ids decides whether an id is free.
-  update job_external_id e
-  set sweep_at = '-infinity'
-  where e.ctid = any (array(
-    select x.ctid from job_external_id x
-    where x.job_id = any (gone) and x.number = 1
-    for update skip locked));
-
-  skipped := _with_postponed_side_rows(gone);
-  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
-  return found and cardinality(ids) = n;
+  for side in
+    select s.side_table, array_agg(s.address) as addresses, array_agg(s.job_id) as job_ids
+    from _postponed_side_rows(ids) s
+    group by s.side_table
+  loop
+    execute format('select array(select ctid from %s where ctid = any ($1) for update skip locked)',
+      side.side_table)
+    into locked using side.addresses;
+    execute format('update %s set sweep_at = ''-infinity'' where ctid = any ($1)', side.side_table)
+    using locked;
+    skipped := skipped || array(
+      select u.id from unnest(side.addresses, side.job_ids) u (address, id)
+      where u.address not in (select unnest(locked)));
+  end loop;
+  delete from discarded_job d where d.ctid = any (entries) and d.job_id <> all (skipped);
+  return found and cardinality(entries) = n;
 end
 $$;
 
-comment on function _sweep_discarded_jobs is 'Private: deletes the remaining side rows of up to n jobs in discarded_job, and returns whether more may be due.';
+comment on function _sweep_discarded_jobs is 'Private: makes the side rows of up to n jobs in discarded_job due, and returns whether more jobs may be left.';
 
 -- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
 -- stored, and returns whether more may be due.
@@ -20770,16 +20836,17 @@ set search_path from current
 as $$
 begin
   return true = any (array[
-    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
+    _sweep_discarded_jobs(n),  -- It makes rows due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_group_limits(n), _sweep_steps(n), _sweep_crash_counts(n),
     _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
     _sweep_side_table('step_failure', n),
     _sweep_side_table('retry_state', n),
     -- These options apply only to a job that is dead or can still die.
-    _sweep_side_table('job_retention', n, '6 hours', until_ack => true),
-    _sweep_side_table('parked_rank', n, '6 hours', until_ack => true),
-    _sweep_side_table('failure_hook', n, '6 hours', until_ack => true),
+    _sweep_side_table('job_retention', n, '6 hours', '{live,dead,cancelled}'),
+    _sweep_side_table('failure_hook', n, '6 hours', '{live,dead,cancelled}'),
+    -- A redriven job gets a new hint when it is parked again.
+    _sweep_side_table('parked_rank', n, '6 hours', '{live,cancelled}'),
     _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end
 $$;
@@ -23738,7 +23805,7 @@ begin
     perform _record_errors(crashed.exhausted, crashed.attempt_errors);
     cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
     perform _dead_letter_jobs(
-      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+      array_agg(u.id order by u.id), 'max crashes reached', array_agg(u.error order by u.id))
     from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
     where u.id <> all (cancelled)
     having count(*) > 0;
@@ -25932,7 +25999,8 @@ comment on view dead_jobs is 'Dead jobs, retained for their queue''s keep_dead.'
 comment on column dead_jobs.job_id is 'Job id.';
 comment on column dead_jobs.queue is 'Queue name.';
 comment on column dead_jobs.reason is
-  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 comment on column dead_jobs.error is 'Error of the last attempt.';
 comment on column dead_jobs.dead_at is 'When the job died.';
 comment on column dead_jobs.priority is 'Priority; higher runs first.';
@@ -26145,7 +26213,8 @@ comment on column all_jobs.payload is 'Payload set by the producer.';
 comment on column all_jobs.progress is 'Latest progress reported with heartbeat.';
 comment on column all_jobs.result is 'Result passed to ack.';
 comment on column all_jobs.reason is
-  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 comment on column all_jobs.ended_at is 'When the job was acked, was cancelled or died.';
 
 -- job_errors: the failed attempts of live, dead and done jobs.
@@ -29761,6 +29830,7 @@ begin
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
   if not has_many_dependents then
     perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
   end if;
@@ -30518,6 +30588,7 @@ begin
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
+  perform _record_discarded_jobs(ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -30855,6 +30926,7 @@ begin
   where r.blocks;
   perform _unpark_group_jobs(items);
   perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
   perform _review_dependents(ids);
   return cardinality(ids)::bigint;
 end
@@ -40798,7 +40870,10 @@ begin
     _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
+    -- Before release 0014, only the error showed a death at max_crashes.
+    case when r.reason = 'max attempts exceeded' and starts_with(r.error, 'max_crashes reached: ')
+      then 'max crashes reached' else r.reason end,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
@@ -41204,7 +41279,7 @@ begin
       end if;
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
-        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+        '{failed,max attempts exceeded,max crashes reached,expired,parent died,queue dropped}');
     when 'done_job' then
       perform _check_choice(
         'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
@@ -41402,7 +41477,7 @@ begin
   end if;
   perform _delete_side_rows(unfinished || finished);
   delete from job_external_id x where x.queue_id = any (queue_ids);
-  perform _record_discarded_jobs(finished);
+  perform _record_discarded_jobs(unfinished || finished);
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(
@@ -43186,6 +43261,48 @@ return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
 
 comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
 
+-- _dead_letter_exhausted: dead-letters jobs whose expired lease reaches max_crashes or
+-- max_attempts, and returns their number.
+--
+-- Locks:  as _dead_letter_jobs. The caller has locked the jobs, whose ids ascend.
+-- Raises: the warning 01JQ1 for each job that has reached max_crashes.
+create or replace function _dead_letter_exhausted(job_ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashed record;
+  total bigint := 0::bigint;
+begin
+  select array_agg(u.id order by u.id) as ids, array_agg(e.error order by u.id) as errors
+  into crashed
+  from unnest(job_ids) u (id), _max_crashes_error(u.id) e (error)
+  where e.error is not null;
+  for i in 1..coalesce(cardinality(crashed.ids), 0) loop
+    -- The job's own worker is gone, so only the caller can log this death.
+    raise warning 'dead-lettering job %', crashed.ids[i]
+      using errcode = '01JQ1', detail = crashed.errors[i];
+  end loop;
+  if crashed.ids is not null then
+    total := _dead_letter_jobs(crashed.ids, 'max crashes reached', crashed.errors);
+    -- Those deaths can also have ended relatives of the jobs.
+    job_ids := array(select j.id from job j where j.id = any (job_ids) order by j.id);
+  end if;
+  if job_ids <> '{}' then
+    total := total + _dead_letter_jobs(job_ids, 'max attempts exceeded', _expiry_errors(job_ids));
+  end if;
+  return total;
+end
+$$;
+
+comment on function _dead_letter_exhausted is 'Private: dead-letters jobs whose expired lease reaches max_crashes or max_attempts, and returns their number.';
+
 -- _dead_letter_expired: dead-letters as many of these expired jobs as the budget allows, and
 -- returns their number.
 --
@@ -43226,35 +43343,6 @@ stable
 return (current_setting(_setting_name('deferred'), true) = 'true') is true;
 
 comment on function _defers_maintenance is 'Private: returns whether the current claim has the option defer_maintenance. Such a claim runs maintenance only if its session has not yet swept the queue in the current second.';
-
--- _exhaustion_errors: returns the errors of jobs that die of an expired lease, in id order.
---
--- Locks:  none. The caller has locked the jobs, whose ids ascend.
--- Raises: the warning 01JQ1 for each job that has reached max_crashes.
-create or replace function _exhaustion_errors(job_ids bigint[])
-returns text[]
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  errors text[] := _expiry_errors(job_ids);
-  crash_error text;
-begin
-  for i in 1..coalesce(cardinality(job_ids), 0) loop
-    crash_error := _max_crashes_error(job_ids[i]);
-    if crash_error is not null then
-      errors[i] := crash_error;
-      -- The job's own worker is gone, so only the caller can log this death.
-      raise warning 'dead-lettering job %', job_ids[i]
-        using errcode = '01JQ1', detail = crash_error;
-    end if;
-  end loop;
-  return errors;
-end
-$$;
-
-comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
 
 -- _expire_in_batches: dead-letters expired jobs of any queue in batches of n, and returns their
 -- number. It runs at least one batch.
@@ -44602,8 +44690,8 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _cancel_superseded,
---         _dead_letter_jobs, _recover_leases, _requeue_late_jobs and _advance_tail.
--- Raises: as _exhaustion_errors.
+--         _dead_letter_exhausted, _recover_leases, _requeue_late_jobs and _advance_tail.
+-- Raises: as _dead_letter_exhausted.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
 --         `whole` is true for sweep and sweep_queue, which search further than a claim does.
@@ -44687,9 +44775,8 @@ begin
     end if;
   end if;
 
-  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
-  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
+  exhausted := case when locked.exhausted is null then 0
+    else _dead_letter_exhausted(locked.exhausted) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
@@ -45368,7 +45455,7 @@ begin
     order by x.dead_at desc
     limit 100
   ) j
-  where q.current and j.reason = 'max attempts exceeded'
+  where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
     and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
   group by q.name
   order by q.name;
@@ -52371,6 +52458,29 @@ begin
 end
 $$;
 
+create or replace function _exhaustion_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  errors text[] := _expiry_errors(job_ids);
+  crash_error text;
+begin
+  for i in 1..coalesce(cardinality(job_ids), 0) loop
+    crash_error := _max_crashes_error(job_ids[i]);
+    if crash_error is not null then
+      errors[i] := crash_error;
+      -- The job's own worker is gone, so only the caller can log this death.
+      raise warning 'dead-lettering job %', job_ids[i]
+        using errcode = '01JQ1', detail = crash_error;
+    end if;
+  end loop;
+  return errors;
+end
+$$;
+
 create or replace function _forget_old_declarations(clock timestamptz)
 returns void
 language plpgsql
@@ -52755,6 +52865,33 @@ begin
   set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
   where s.ctid = any (due);
   return cardinality(due) = n;
+end
+$$;
+
+create or replace function _with_postponed_side_rows(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select s.job_id from attempt_start s where s.job_id = any (ids)
+    union
+    select e.job_id from job_error e where e.job_id = any (ids)
+    union
+    select s.job_id from job_step s where s.job_id = any (ids)
+    union
+    select f.job_id from step_failure f where f.job_id = any (ids)
+    union
+    select s.job_id from retry_state s where s.job_id = any (ids)
+    union
+    -- _sweep_discarded_jobs sets the time to -infinity.
+    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
 end
 $$;
 
@@ -53360,6 +53497,8 @@ comment on function _declaration_status is 'Private: returns whether a list''s o
 
 comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
 
+comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
+
 comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
 
 comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
@@ -53403,6 +53542,8 @@ comment on function _sweep_position is 'Private: returns the queue after which t
 comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
 
 comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
 
 comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
 

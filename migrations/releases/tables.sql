@@ -218,8 +218,12 @@ create table stopped_attempt (
 );
 
 create table discarded_job (
-  job_id bigint primary key
+  job_id bigint not null
 );
+
+create index discarded_job_id on discarded_job (job_id);
+
+alter table discarded_job replica identity full;
 
 create table run_limit (
   job_id bigint not null,
@@ -502,8 +506,7 @@ create table dead_job (
   retry_jitter numrange,
   headers jsonb,
   payload jsonb not null,
-  reason text not null check (
-    reason in ('failed', 'max attempts exceeded', 'expired', 'parent died', 'queue dropped')),
+  reason text not null,
   error text,
   dead_at timestamptz not null,
   blocks boolean not null default false

@@ -29,8 +29,7 @@ create table dead_job (
   retry_jitter numrange,
   headers jsonb,
   payload jsonb not null,
-  reason text not null check (
-    reason in ('failed', 'max attempts exceeded', 'expired', 'parent died', 'queue dropped')),
+  reason text not null,
   error text,
   dead_at timestamptz not null,
   blocks boolean not null default false
@@ -82,7 +81,7 @@ comment on column dead_job.retry_jitter is
 comment on column dead_job.headers is 'JSON object of metadata from the producer, or null.';
 comment on column dead_job.payload is 'JSON payload from the producer.';
 comment on column dead_job.reason is
-  'failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'failed, max attempts exceeded, max crashes reached, expired, parent died or queue dropped.';
 comment on column dead_job.error is 'Error of the last attempt, at most 8192 characters.';
 comment on column dead_job.dead_at is 'Database time when the job died.';
 comment on column dead_job.blocks is

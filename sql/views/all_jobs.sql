@@ -133,5 +133,6 @@ comment on column all_jobs.payload is 'Payload set by the producer.';
 comment on column all_jobs.progress is 'Latest progress reported with heartbeat.';
 comment on column all_jobs.result is 'Result passed to ack.';
 comment on column all_jobs.reason is
-  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 comment on column all_jobs.ended_at is 'When the job was acked, was cancelled or died.';

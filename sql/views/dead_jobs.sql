@@ -34,7 +34,8 @@ comment on view dead_jobs is 'Dead jobs, retained for their queue''s keep_dead.'
 comment on column dead_jobs.job_id is 'Job id.';
 comment on column dead_jobs.queue is 'Queue name.';
 comment on column dead_jobs.reason is
-  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 comment on column dead_jobs.error is 'Error of the last attempt.';
 comment on column dead_jobs.dead_at is 'When the job died.';
 comment on column dead_jobs.priority is 'Priority; higher runs first.';

@@ -388,7 +388,10 @@ begin
     _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
+    -- Before release 0014, only the error showed a death at max_crashes.
+    case when r.reason = 'max attempts exceeded' and starts_with(r.error, 'max_crashes reached: ')
+      then 'max crashes reached' else r.reason end,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
@@ -1322,7 +1325,7 @@ begin
       end if;
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
-        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+        '{failed,max attempts exceeded,max crashes reached,expired,parent died,queue dropped}');
     when 'done_job' then
       perform _check_choice(
         'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
@@ -1807,6 +1810,29 @@ $$;
 
 comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running, rate_limit and the queue''s named limits allow.';
 
+create or replace function _copy_errors(old_id bigint, new_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into job_error (
+    job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error, details)
+  select new_id, e.number, e.failed_job_id, e.failed_at,
+    -- The check of a job that has just been redriven may still be postponed forever.
+    case when e.number = 1 then least(e.sweep_at, _now() + interval '24 hours') end,
+    e.attempt, e.worker, e.error, e.details
+  from job_error e
+  where e.job_id = old_id
+  on conflict do nothing;
+end
+$$;
+
 create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
 returns integer
 language plpgsql
@@ -1842,6 +1868,80 @@ begin
     ) x
     where x.bytes > max_bytes
     limit 1)::integer, n);
+end
+$$;
+
+create or replace function _dead_letter_exhausted(job_ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashed record;
+  total bigint := 0::bigint;
+begin
+  select array_agg(u.id order by u.id) as ids, array_agg(e.error order by u.id) as errors
+  into crashed
+  from unnest(job_ids) u (id), _max_crashes_error(u.id) e (error)
+  where e.error is not null;
+  for i in 1..coalesce(cardinality(crashed.ids), 0) loop
+    -- The job's own worker is gone, so only the caller can log this death.
+    raise warning 'dead-lettering job %', crashed.ids[i]
+      using errcode = '01JQ1', detail = crashed.errors[i];
+  end loop;
+  if crashed.ids is not null then
+    total := _dead_letter_jobs(crashed.ids, 'max crashes reached', crashed.errors);
+    -- Those deaths can also have ended relatives of the jobs.
+    job_ids := array(select j.id from job j where j.id = any (job_ids) order by j.id);
+  end if;
+  if job_ids <> '{}' then
+    total := total + _dead_letter_jobs(job_ids, 'max attempts exceeded', _expiry_errors(job_ids));
+  end if;
+  return total;
+end
+$$;
+
+comment on function _dead_letter_exhausted is 'Private: dead-letters jobs whose expired lease reaches max_crashes or max_attempts, and returns their number.';
+
+create or replace function _death_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _now() - interval '24 hours';
+begin
+  return query
+  -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
+  -- severity is lower than in _crash_findings.
+  select 'info', 'job keeps crashing', format('queue "%s"', q.name),
+    format('%s or more jobs have died of a crash in 24 hours, such as job %s',
+      count(*), max(j.id)),
+    _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
+      || _listing_hint(jsonb_build_object(
+        'queue', q.name, 'state', 'dead', 'ids', array_agg(j.id order by j.id)))
+  from queue q
+  cross join lateral (
+    select x.id, x.reason, x.error, x.attempt
+    from dead_job x
+    where x.queue_id = q.id and x.dead_at > since
+    order by x.dead_at desc
+    limit 100
+  ) j
+  where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
+    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+  group by q.name
+  order by q.name;
 end
 $$;
 
@@ -1924,6 +2024,59 @@ $$;
 
 comment on function _declare_definition is 'Private: stores one definition of a list, applies it unless live workers declare another, and returns the outcome. The application is null if it has no name.';
 
+create or replace function _delete_dead_jobs(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed constant record := _budget_left('dead');
+  bytes bigint;
+  has_many_dependents boolean;
+begin
+  if coalesce(cardinality(ids), 0) = 0 then
+    return 0::bigint;
+  end if;
+  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
+  from (
+    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
+    from (
+      select x.id, x.dead_at,
+        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+      from dead_job x
+      where x.id = any (ids)
+      offset 0
+    ) d
+  ) u
+  where u.before < allowed.bytes;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  has_many_dependents := exists (
+    select from link l where l.on_id = any (ids) and l.on_id > 0 offset _unpark_batch());
+  if has_many_dependents then
+    -- Later calls read the links in batches; see _review_next_dependents.
+    insert into passed_over (queue_id, job_id, group_key)
+    select d.queue_id, d.id, '-1' from dead_job d
+    where d.id = any (ids)
+      and exists (select from link l where l.on_id = d.id and l.on_id > 0 offset 0);
+  end if;
+  delete from dead_job d where d.id = any (ids);
+  perform _spend_budget('dead', cardinality(ids), bytes);
+  perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
+  if not has_many_dependents then
+    perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  end if;
+  return cardinality(ids)::bigint;
+end
+$$;
+
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
   copied bigint[],
@@ -1974,7 +2127,7 @@ begin
   end if;
   perform _delete_side_rows(unfinished || finished);
   delete from job_external_id x where x.queue_id = any (queue_ids);
-  perform _record_discarded_jobs(finished);
+  perform _record_discarded_jobs(unfinished || finished);
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(
@@ -2459,7 +2612,7 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
-    ('discarded_job_pkey', 'discarded_job', 'primary',
+    ('discarded_job_id', 'discarded_job', 'plain',
       '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),
@@ -5997,6 +6150,153 @@ $$;
 
 comment on function _merge_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
+create or replace function _move_to_dead(
+  ids bigint[],
+  reason text,
+  errors text[],
+  dlq_ids bigint[]
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  subtree constant bigint[] := _subtree_ids(ids);
+  gone bigint[];
+  versions bigint[];
+  last_errors text[];
+  to_schedule bigint[];
+  hooked job[];
+  letter_ids bigint[];
+  old_ids bigint[];
+  items loose_end[];
+begin
+  -- The start of an attempt is calculated from its lease, which a dead job does not keep.
+  perform _record_start(j.id, j.token, s.started_at)
+  from job j, _attempt_start(j) s
+  where j.id = any (ids) and j.lease_until is not null;
+  -- With these reasons, the job's own worker has ended it, or it is not running.
+  perform _notify_running(ids)
+  where reason not in ('failed', 'max attempts exceeded', 'max crashes reached');
+
+  -- Delete each job, and insert either its dead letter or its row of dead_job.
+  with removed as (
+    delete from job j where j.id = any (ids)
+    returning j.*, j as whole,
+      coalesce(left(errors[width_bucket(j.id, (select ids))], 8192), j.last_error) as error,
+      (
+        select q.dead_letter_queue_id
+        from queue q
+        where q.id = _queue_of(j.lane_id)
+          and q.current
+          and q.dead_letter_queue_id = any (dlq_ids)
+          -- drop_queue rejects a dead-letter queue that is in use. If it is missing nevertheless,
+          -- the job goes to dead_job.
+          and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+      ) as dlq_id,
+      j.group_key is not null and exists (
+        select from queue q
+        where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+        offset 0
+      ) as blocks
+  ), letters as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
+    )
+    select _lane_id(r.dlq_id), clock, clock, q.version, case when q.grouped then _turn_queued() end,
+      case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
+      _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
+    from removed r
+    cross join lateral (
+      select v.version, v.expires_in, v.keep_done, _policy_serializes(v.policy) as grouped
+      from queue v where v.id = r.dlq_id and v.current offset 0
+    ) q
+    returning id, (payload -> 'job_id')::bigint as old_id
+  ), dead_rows as (
+    insert into dead_job (
+      id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
+      expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
+      progress, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
+    )
+    select
+      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      -- A future run time can be the deadline of a wait, which must not outlast the job.
+      case when coalesce(r.resume_at, r.run_at) > clock
+        then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
+        else coalesce(r.resume_at, r.run_at) end,
+      r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
+      r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
+      r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
+      r.error, clock, r.blocks
+    from removed r
+    where r.dlq_id is null
+  )
+  select
+    array_agg(r.id order by r.id),
+    array_agg(r.settings),
+    array_agg(r.error order by r.id),
+    -- redrives is also the flag for side rows; see _has_side_rows.
+    array_agg(r.id) filter (where r.dlq_id is null
+      and (r.redrives is not null or _move_to_dead.reason in ('expired', 'parent died'))),
+    array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
+    array_agg(_cleanup_item(
+        r.id, r.lane_id, r.dedup_key,
+        -- A dead job that blocks its group must not unpark the next job.
+        case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
+      filter (where r.dedup_key is not null or r.awaited),
+    array(select l.id from letters l order by l.id),
+    array(select l.old_id from letters l order by l.id)
+  into gone, versions, last_errors, to_schedule, hooked, items, letter_ids, old_ids
+  from removed r;
+
+  -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
+  -- deletes itself.
+  if hooked is not null and reason <> 'queue dropped' then
+    perform _start_follow_up(h, reason, last_errors[width_bucket(h.id, gone)],
+      letter_ids[array_position(old_ids, h.id)])
+    from unnest(hooked) h;
+  end if;
+
+  -- Count the deaths, and schedule the deletions that the queue's keep_dead does not decide.
+  perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
+  from unnest(versions) v (version)
+  group by v.version;
+  if to_schedule is not null then
+    perform _schedule_dead_purges(to_schedule);
+  end if;
+
+  -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
+  for i in 1..cardinality(letter_ids) loop
+    perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
+    perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
+  end loop;
+
+  -- Report to parents and dependents, and release keys and slots. The links stay for a redrive.
+  perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
+  if letter_ids <> '{}' then
+    perform _keep_links_for_replay(letter_ids, old_ids);
+  end if;
+
+  -- Dead-letter the descendants. One that is locked may still finish; otherwise _repair_job_links
+  -- dead-letters it.
+  if cardinality(subtree) > cardinality(gone) then
+    perform _dead_letter_jobs(array(
+      select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
+    ), 'parent died');
+  end if;
+  return coalesce(cardinality(gone), 0)::bigint;
+end
+$$;
+
 create or replace function _named_limit_lock_key(name text)
 returns bigint
 language sql
@@ -6337,10 +6637,11 @@ language sql
 stable
 as $$
   select coalesce(
+    -- Whatever deletes the row of dead_job calls _record_discarded_jobs, which resumes the checks.
+    (select timestamptz 'infinity' from dead_job d where d.id = _next_side_row_check.job_id),
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
     -- restored. A discard misses an external id that a concurrent producer gives the job through
-    -- its dedup key, so check at least every 14 days. That also keeps the time finite, as
-    -- _with_postponed_side_rows requires.
+    -- its dedup key, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),
@@ -6410,6 +6711,7 @@ begin
     '_cost_of_review()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
+    '_dead_letter_exhausted(bigint[])',
     '_death_findings()',
     '_declaration_items(schedule_declaration,jsonb[],boolean)',
     '_declare_definition(jsonb,text,text[])',
@@ -6528,6 +6830,7 @@ begin
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
     '_postpone(bigint[],bigint[],text[])',
+    '_postponed_side_rows(bigint[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
@@ -6594,7 +6897,7 @@ begin
     '_store_schedule(schedule,jsonb,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
-    '_sweep_side_table(regclass,integer,interval,boolean,name)',
+    '_sweep_side_table(regclass,integer,interval,text[],name)',
     '_sweep_stopped_attempts(integer)',
     '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
@@ -7016,6 +7319,52 @@ begin
 end
 $$;
 
+create or replace function _postponed_side_rows(ids bigint[])
+returns table (side_table regclass, address tid, job_id bigint)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s.tableoid::regclass, s.ctid, s.job_id from attempt_start s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_error s where s.job_id = any (ids) and s.number = 1
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_step s
+  where s.job_id = any (ids) and (s.sweep_at is not null) is true
+  union all
+  select s.tableoid, s.ctid, s.job_id from step_failure s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from retry_state s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from run_limit s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_retention s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from failure_hook s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from follow_up s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.letter_id from follow_up s where s.letter_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, x.job_id
+  from job_external_id x
+  cross join lateral (
+    select f.tableoid, f.ctid from job_external_id f
+    where f.external_id = x.external_id and f.queue_id = x.queue_id and f.number = 1
+    offset 0
+  ) s
+  where x.job_id = any (ids);
+end
+$$;
+
+comment on function _postponed_side_rows is 'Private: returns the side rows of these jobs whose next check a sweep may have put off until the job''s history expires, or for as long as the job is dead.';
+
 create or replace function _prune_parked_ranks(queue_id bigint, key text, n bigint)
 returns void
 language plpgsql
@@ -7229,6 +7578,20 @@ begin
   on conflict do nothing;
 end
 $$;
+
+create or replace function _record_discarded_jobs(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  insert into discarded_job (job_id)
+  select distinct s.job_id from _postponed_side_rows(ids) s;
+end
+$$;
+
+comment on function _record_discarded_jobs is 'Private: makes the next sweep check the side rows of jobs that have left dead_job, or have left history early.';
 
 create or replace function _record_fields(type text, out known text[], out required text[])
 language plpgsql
@@ -7568,6 +7931,7 @@ begin
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
+  perform _record_discarded_jobs(ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -8976,6 +9340,65 @@ begin
 end
 $$;
 
+create or replace function _settle_crashes(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashed record;
+  cancelled bigint[];
+begin
+  perform _lock_batch(job_ids, tokens);
+  select array_agg(c.id) filter (where c.limit_error is null) as retryable,
+    array_agg(c.id order by c.id) filter (where c.limit_error is not null) as exhausted,
+    array_agg(c.error order by c.id) filter (where c.limit_error is not null) as attempt_errors,
+    array_agg(concat_ws(E'\n', c.limit_error, c.error) order by c.id)
+      filter (where c.limit_error is not null) as final_errors,
+    array_agg(c.ordinal) filter (where c.limit_error is not null) as ended_items
+  into crashed
+  from (
+    select distinct on (u.id) u.id, u.error, u.ordinal, _fatal_crash_error(u.id) as limit_error
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > _now()
+      -- _lock_batch tries only one token of an id that is repeated.
+      for update
+    ) valid
+    order by u.id, u.ordinal
+  ) c;
+
+  if crashed.exhausted is not null then
+    perform _record_errors(crashed.exhausted, crashed.attempt_errors);
+    cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
+    perform _dead_letter_jobs(
+      array_agg(u.id order by u.id), 'max crashes reached', array_agg(u.error order by u.id))
+    from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
+    where u.id <> all (cancelled)
+    having count(*) > 0;
+  end if;
+  if crashed.retryable is not null then
+    perform _record_crashes(crashed.retryable);
+  end if;
+  return array(
+    select case
+      when (r.ordinal = any (crashed.ended_items)) is not true then r.outcome
+      when job_ids[r.ordinal] = any (cancelled) then 'cancelled'
+      else 'dead' end
+    from retry_many(job_ids, tokens, errors, delays) r);
+end
+$$;
+
 create or replace function _settle_failures(
   job_ids bigint[],
   tokens bigint[],
@@ -9395,6 +9818,95 @@ $$;
 
 comment on function _store_schedule is 'Private: stores the result of _checked_schedule, and returns whether anything changed.';
 
+create or replace function _sweep_discarded_jobs(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  entries tid[];
+  ids bigint[];
+  side record;
+  locked tid[];
+  skipped bigint[] := '{}'::bigint[];
+begin
+  select array_agg(x.ctid), array_agg(x.job_id) into entries, ids
+  from (
+    select d.ctid, d.job_id from discarded_job d order by d.job_id limit n for update skip locked
+  ) x;
+  if entries is null then
+    return false;
+  end if;
+  for side in
+    select s.side_table, array_agg(s.address) as addresses, array_agg(s.job_id) as job_ids
+    from _postponed_side_rows(ids) s
+    group by s.side_table
+  loop
+    execute format('select array(select ctid from %s where ctid = any ($1) for update skip locked)',
+      side.side_table)
+    into locked using side.addresses;
+    execute format('update %s set sweep_at = ''-infinity'' where ctid = any ($1)', side.side_table)
+    using locked;
+    skipped := skipped || array(
+      select u.id from unnest(side.addresses, side.job_ids) u (address, id)
+      where u.address not in (select unnest(locked)));
+  end loop;
+  delete from discarded_job d where d.ctid = any (entries) and d.job_id <> all (skipped);
+  return found and cardinality(entries) = n;
+end
+$$;
+
+comment on function _sweep_discarded_jobs is 'Private: makes the side rows of up to n jobs in discarded_job due, and returns whether more jobs may be left.';
+
+create or replace function _sweep_external_ids(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due record;
+  holder bigint;
+  checked integer := 0;
+begin
+  for due in
+    select x.queue_id, x.external_id from job_external_id x
+    where x.sweep_at <= clock
+    order by x.sweep_at
+    limit n
+    for update skip locked
+  loop
+    checked := checked + 1;
+    holder := _external_id_holder(due.queue_id, due.external_id);
+    if holder is null then
+      delete from job_external_id x
+      where x.external_id = due.external_id and x.queue_id = due.queue_id;
+    else
+      -- _postponed_side_rows finds the id only through a job that one of its rows names.
+      holder := (
+        select x.job_id from job_external_id x
+        where x.external_id = due.external_id and x.queue_id = due.queue_id
+          and (x.job_id = holder) is true
+        limit 1);
+      update job_external_id x
+      set sweep_at = (select * from _next_side_row_check(holder, x.created_at, clock))
+      where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
+    end if;
+  end loop;
+  return found and checked = n;
+end
+$$;
+
 create or replace function _sweep_group_limits(n integer)
 returns boolean
 language plpgsql
@@ -9443,6 +9955,72 @@ begin
   end if;
   perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
   return false;
+end
+$$;
+
+create or replace function _sweep_history()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  today constant date := (_now() at time zone 'UTC')::date;
+  expired regclass[] := '{}'::regclass[];
+  part regclass;
+  days daterange;
+  removed bigint := 0::bigint;
+  holds_lock boolean := false;
+  is_in_use boolean := false;
+begin
+  -- The read locks of concurrent sweeps would prevent each other's truncations.
+  if not _try_history_lock() then
+    return removed;
+  end if;
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_expiring'::regclass
+  loop
+    begin
+      days := _expiry_days(part);
+      if upper(days) <= today then
+        expired := expired || part;
+      elsif lower(days) < today then
+        removed := removed + _delete_expired_history(part, today, 100000);
+      end if;
+    exception when lock_not_available then
+      null;
+    end;
+  end loop;
+
+  foreach part in array expired loop
+    begin
+      continue when coalesce(pg_relation_size(part), 0) = 0;
+      execute format('lock table %s in access exclusive mode', part);
+      -- An ack may have written to the partition before the lock was granted.
+      if upper(_expiry_days(part)) <= today then
+        execute format('truncate %1$s; analyze %1$s', part);
+        removed := removed + 1;
+      end if;
+      holds_lock := true;
+    exception when lock_not_available or object_in_use then
+      is_in_use := true;
+      exit;
+    end;
+  end loop;
+
+  -- Readers would wait for the deletion behind an exclusive lock, so the next call does it then.
+  if is_in_use and not holds_lock then
+    foreach part in array expired loop
+      begin
+        removed := removed + _delete_expired_history(part, today, 100000);
+      exception when lock_not_available then
+        null;
+      end;
+    end loop;
+  end if;
+  return removed;
 end
 $$;
 
@@ -9526,9 +10104,8 @@ begin
     end if;
   end if;
 
-  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
-  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
+  exhausted := case when locked.exhausted is null then 0
+    else _dead_letter_exhausted(locked.exhausted) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
@@ -9553,6 +10130,53 @@ begin
 end
 $$;
 
+create or replace function _sweep_run_limits(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from run_limit r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+  ended record;
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  for ended in
+    delete from run_limit r
+    where r.ctid = any (due)
+      and not exists (
+        select from _stored_job(r.job_id, clock) j
+        where (r.token = 0 and j.state <> 'acked') or (r.token = j.token and j.state = 'live')
+        offset 0)
+    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
+      select from done_job d
+      where d.id = r.job_id and d.keep_until > clock
+        and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      offset 0) as shortened
+  loop
+    if ended.shortened then
+      perform _record_start(ended.job_id, ended.token, ended.started_at);
+    end if;
+  end loop;
+  update run_limit r
+  set sweep_at = (select * from _next_side_row_check(r.job_id, null, clock))
+  where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
 create or replace function _sweep_side_rows(n integer)
 returns boolean
 language plpgsql
@@ -9561,16 +10185,17 @@ set search_path from current
 as $$
 begin
   return true = any (array[
-    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
+    _sweep_discarded_jobs(n),  -- It makes rows due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_group_limits(n), _sweep_steps(n), _sweep_crash_counts(n),
     _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
     _sweep_side_table('step_failure', n),
     _sweep_side_table('retry_state', n),
     -- These options apply only to a job that is dead or can still die.
-    _sweep_side_table('job_retention', n, '6 hours', until_ack => true),
-    _sweep_side_table('parked_rank', n, '6 hours', until_ack => true),
-    _sweep_side_table('failure_hook', n, '6 hours', until_ack => true),
+    _sweep_side_table('job_retention', n, '6 hours', '{live,dead,cancelled}'),
+    _sweep_side_table('failure_hook', n, '6 hours', '{live,dead,cancelled}'),
+    -- A redriven job gets a new hint when it is parked again.
+    _sweep_side_table('parked_rank', n, '6 hours', '{live,cancelled}'),
     _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end
 $$;
@@ -9579,7 +10204,7 @@ create or replace function _sweep_side_table(
   side_table regclass,
   n integer,
   period interval default null,
-  until_ack boolean default false,
+  states text[] default '{live,dead,acked,cancelled}',
   other_id name default null
 )
 returns boolean
@@ -9611,16 +10236,19 @@ begin
     where s.ctid = any ($1) and not exists (
       select
       from (select s.job_id union select s.%s) keeper (id), _stored_job(keeper.id, $2) j
-      where not ($3 and j.state = 'acked')
+      where j.state = any ($3)
       offset 0)
     $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
-  using due, clock, until_ack;
+  using due, clock, states;
   execute format($sql$
     update %s s
-    set sweep_at = coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2)))
+    set sweep_at = case
+      when 'dead' = any ($4)
+        and exists (select from dead_job d where d.id in (s.job_id, s.%s) offset 0) then 'infinity'
+      else coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2))) end
     where s.ctid = any ($1)
-    $sql$, side_table)
-  using due, clock, period;
+    $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
+  using due, clock, period, states;
   return cardinality(due) = n;
 end
 $$;
@@ -10788,6 +11416,42 @@ begin
       message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
   end loop;
   return cardinality(messages)::bigint;
+end
+$$;
+
+create or replace function discard_dead(
+  dead_ids bigint[] default null,
+  queue text default null,
+  n integer default null
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := _lock_dead_jobs(dead_ids, queue, n);
+  items loose_end[];
+begin
+  perform _check_caller('discard_dead');
+  perform _check_bulk_caller() where dead_ids is null;
+  with removed as (
+    delete from dead_job d where d.id = any (ids) returning d.queue_id, d.group_key, d.blocks
+  )
+  select array_agg(_slot_item(r.queue_id, r.group_key))
+  into items
+  from removed r
+  where r.blocks;
+  perform _unpark_group_jobs(items);
+  perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
+  perform _review_dependents(ids);
+  return cardinality(ids)::bigint;
 end
 $$;
 
@@ -12980,6 +13644,8 @@ comment on sequence task_options_from is
 comment on table declared_schedule is
   'State of declared schedules. Written by declare_schedules and report_schedules.';
 
+comment on table discarded_job is 'Jobs whose side rows the next sweep must check.';
+
 comment on table limit_pause is 'Pauses of named limits. Written by pause_limits.';
 
 comment on table limit_usage is
@@ -12993,6 +13659,17 @@ comment on table parked_rank is
 comment on table schedule_definition is 'Definitions of schedules. Inserted by declare_schedules.';
 
 comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
+
+comment on column all_jobs.reason is
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
+
+comment on column dead_job.reason is
+  'failed, max attempts exceeded, max crashes reached, expired, parent died or queue dropped.';
+
+comment on column dead_jobs.reason is
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 
 comment on column declared_schedule.application is
   'The application of that worker or script, or null if it has no name.';
@@ -13010,6 +13687,8 @@ comment on column declared_schedule.instance is
 comment on column declared_schedule.queues is 'The queues that this worker served, or null.';
 
 comment on column declared_schedule.restart_until is 'Only the calls of release 0013 use this.';
+
+comment on column discarded_job.job_id is 'Id of the job.';
 
 create or replace view done_jobs as
 select
@@ -13194,6 +13873,8 @@ comment on function _delete_dormant_schedules is null;
 
 comment on function _drop_legacy_tables is null;
 
+comment on function _exhaustion_errors is null;
+
 comment on function _expires_for is null;
 
 comment on function _fail_attempts is null;
@@ -13286,6 +13967,8 @@ comment on function _unpark_failed_in is null;
 
 comment on function _unreported_declarers is null;
 
+comment on function _with_postponed_side_rows is null;
+
 comment on sequence starts_known_from is null;
 
 comment on table done_job_legacy is null;
@@ -13309,6 +13992,8 @@ drop function _declare_schedule;
 drop function _delete_dormant_schedules;
 
 drop function _drop_legacy_tables;
+
+drop function _exhaustion_errors;
 
 drop function _expires_for;
 
@@ -13401,3 +14086,5 @@ drop function _try_lock_in_order;
 drop function _unpark_failed_in;
 
 drop function _unreported_declarers;
+
+drop function _with_postponed_side_rows;

@@ -3,6 +3,8 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {all_jobs, comment}, {dead_jobs, comment},
+    {dead_job, access exclusive}, {discarded_job, access exclusive},
     {done_jobs, view}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
     {lane, comment}, {throttle, comment}, {dormant_schedules, comment},
@@ -73,6 +75,34 @@ begin
   -- It also keeps the ticks of a dormant schedule only until this time.
   update declared_schedule d set restart_until = d.dormant_since where true;
 end $$;
+
+-- Release 0013 has no reason for a death at max_crashes, and never resumes the checks of side rows.
+do $$
+declare
+  side_table text;
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  update dead_job d set reason = 'max attempts exceeded' where d.reason = 'max crashes reached';
+  delete from discarded_job d
+  where d.ctid not in (select min(x.ctid) from discarded_job x group by x.job_id);
+  if current_setting('pgq_install.removing') = 'on' then
+    return;
+  end if;
+  foreach side_table in array '{attempt_start, failure_hook, follow_up, job_error, job_external_id,
+    job_retention, job_step, retry_state, run_limit, step_failure}'::text[]
+  loop
+    execute format('update %I set sweep_at = $1 where sweep_at = ''infinity''', side_table)
+    using _now();
+  end loop;
+end $$;
+
+-- On a subscriber, these statements fail until it has received the changes above.
+alter table dead_job add constraint dead_job_reason_check check (
+  reason in ('failed', 'max attempts exceeded', 'expired', 'parent died', 'queue dropped'));
+drop index discarded_job_id;
+alter table discarded_job add primary key (job_id), replica identity default;
 
 -- At the next downgrade.
 drop table if exists named_limit, limit_pause, limit_usage, parked_rank, schedule_definition;

@@ -175,15 +175,23 @@ def state_checks(releases: Iterable[str]) -> Iterator[str]:
     yield from _releases.read("state.sql")
 
 
-def prepare(start: str, end: str) -> Iterator[str]:
+def reject_jobs(*, force: bool = False) -> Iterator[str]:
+    """Yield the statements that refuse a removal with live or dead jobs, unless it is forced."""
+    yield f"set local pgq_install.force = {'on' if force else 'off'};"
+    yield from _releases.read("reject_jobs.sql")
+
+
+def prepare(start: str, end: str, *, force: bool = False) -> Iterator[str]:
     """Yield the statements between the prelude and the first step."""
+    if start != BASE == end:
+        yield from reject_jobs(force=force)
     yield from _shared_schema.protect(start, end)
     yield from _releases.announce(start, end)
 
 
-def changes(start: str, end: str) -> Iterator[str]:
+def changes(start: str, end: str, *, force: bool = False) -> Iterator[str]:
     """Yield the statements between prelude and postlude."""
-    yield from prepare(start, end)
+    yield from prepare(start, end, force=force)
     if start == BASE != end:
         yield VERSION_TABLE
     if start == BASE and end == resolve(HEAD):
@@ -224,17 +232,24 @@ def postlude() -> tuple[str, ...]:
     return *_releases.read("reject_rename.sql"), *_releases.read("postlude.sql")
 
 
-def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> Iterator[str]:
+def script(
+    schema: str, start: str, end: str, storage: Storage = UNCHANGED, *, force: bool = False
+) -> Iterator[str]:
     """Yield a whole migration for offline use. It rejects a schema that is not at `start`."""
     yield from prelude(schema)
     yield expect(start)
-    yield from changes(start, end)
+    yield from changes(start, end, force=force)
     yield from configure(storage, end)
     yield from postlude()
 
 
 def apply(
-    run: Run, schema: str, choose: Callable[[str], str], storage: Storage = UNCHANGED
+    run: Run,
+    schema: str,
+    choose: Callable[[str], str],
+    storage: Storage = UNCHANGED,
+    *,
+    force: bool = False,
 ) -> Change:
     """Migrate in the caller's transaction; `choose` maps the installed release to the target."""
     _reject_router(run, schema)
@@ -246,7 +261,7 @@ def apply(
         steps: Iterable[str] = ()
     else:
         reject_unknown(found, schema)
-        steps = changes(found, choose(found))
+        steps = changes(found, choose(found), force=force)
         if former_name:
             steps = chain(_shared_schema.follow_rename(), steps)
     for statement in _compose(run, chain(steps, configure(storage, choose(found)), postlude())):
@@ -276,10 +291,13 @@ def migrate(
     to: str = HEAD,
     schema: str = SCHEMA,
     downgrade: bool = False,
+    force: bool = False,
     shard: int | None = None,
     unlogged: bool = False,
 ) -> Change:
     """Migrate a database in one transaction. An older target requires `downgrade`.
+
+    A removal fails while any job is live or dead, unless `force` is set.
 
     Also repairs the privileges and records that a restore or TRUNCATE removed, and the functions of
     a renamed schema. Any number of processes and threads can call this concurrently. `dsn` defaults
@@ -315,7 +333,7 @@ def migrate(
                 return Change(state.release, state.release)
         conn.rollback()  # Releases the read locks, which another migration may be waiting for.
         conn.execute(LIFT_DURATION_LIMITS)
-        return replace(apply(runner(conn), schema, choose, storage), repaired=damaged)
+        return replace(apply(runner(conn), schema, choose, storage, force=force), repaired=damaged)
 
 
 def status(conn: psycopg.Connection[Any], schema: str) -> Status:

@@ -73,9 +73,11 @@ _UPGRADE_HINT = """case installed
 _DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installed)"
 
 
-def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> str:
+def script(
+    schema: str, start: str, end: str, storage: Storage = UNCHANGED, *, force: bool = False
+) -> str:
     """Return the statement. It accepts a schema at `start`, and one that has reached `end`."""
-    return _statement(schema, start, end, storage, _install.changes(start, end))
+    return _statement(schema, start, end, storage, _install.changes(start, end, force=force))
 
 
 def script_of_changes(schema: str, release: str) -> str:
@@ -111,7 +113,7 @@ def _statement(schema: str, start: str, end: str, storage: Storage, steps: Itera
 
 def _summary(start: str, end: str) -> str:
     if end == BASE:
-        return "Removes the job queue pgq_sql and all its jobs."
+        return "Removes the job queue pgq_sql with its queues and their history."
     if start == BASE:
         return f"Installs release {end} of the job queue pgq_sql. Requires PostgreSQL 15 or later."
     return f"Migrates the job queue pgq_sql from release {start} to {end}."

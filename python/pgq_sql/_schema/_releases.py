@@ -154,6 +154,7 @@ def downgrade(release: str, *, removing: bool = False, first_step: bool = True) 
     if release == FIRST:
         return [
             *read("count_jobs.sql"),
+            *read("reject_jobs.sql"),
             *(_with_signature(one, definitions(FIRST)) for one in tables),
         ]
     tables = (f"set local pgq_install.removing = {'on' if removing else 'off'};", *tables)

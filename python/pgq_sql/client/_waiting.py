@@ -99,8 +99,9 @@ def result_of(job_id: int, found: JobResult | None) -> Any:
     if found.state == "cancelled":
         raise cancellation(job_id, found.error)
     headline = (found.error or "").partition("\n")[0]
-    # A death at max_crashes also has this reason, so the message leaves the cause to the error.
-    reason = None if headline and found.reason == "max attempts exceeded" else found.reason
+    # These reasons only name a limit, whereas the error has the cause.
+    is_limit = found.reason in ("max attempts exceeded", "max crashes reached")
+    reason = None if headline and is_limit else found.reason
     parts = f"job {job_id} is dead", reason, headline
     raise JobFailed(
         ": ".join(filter(None, parts)),

@@ -12,8 +12,8 @@ routers must allow the label `pgq_sql` there, and an alias other than `default` 
 Without the `admin` capability, `migrate` warns and leaves the queues unchanged. Data migrations can
 enqueue tasks that they import.
 
-`sqlmigrate` and downgrades work, but `migrate pgq_sql zero` fails while jobs exist. To delete them
-too, run `pgq migrate --downgrade --to base` without `manage.py`.
+`sqlmigrate` and downgrades work, but `migrate pgq_sql zero` fails while any job is live or dead.
+To delete those too, run `pgq migrate --downgrade --to base --force` without `manage.py`.
 """
 
 from ._ack import atomic_ack

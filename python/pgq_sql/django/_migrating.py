@@ -34,25 +34,6 @@ before_upgrade: ContextVar[Callable[[BaseDatabaseWrapper], None] | None] = Conte
 )
 """A function that runs in the transaction of an installation or upgrade, before its first lock."""
 
-# The lock makes a job that is being enqueued either visible to the query or fail.
-_REJECT_JOBS = """\
-do $$
-declare
-  holding text;
-begin
-  if current_setting('pgq_install.release') <> 'base' then
-    lock table all_jobs in share mode;
-    select string_agg(distinct queue, ', ') into holding from all_jobs;
-  end if;
-  if holding is not null then
-    raise exception 'removing schema % would delete the jobs of these queues: %',
-      quote_ident(current_schema()), holding
-      using errcode = 'object_in_use',
-        hint = format('To delete them, first run without manage.py: pgq migrate --downgrade '
-          '--to base --schema %L --dsn DSN', current_schema());
-  end if;
-end $$;"""
-
 
 class Migration(migrations.Migration):
     """The migration to the release whose number begins the migration's name."""
@@ -95,7 +76,7 @@ class Release(Operation):
             return
         end, schema = self.end or self.previous, _settings.current().schema
         with _command_errors(), runner(editor.connection) as run:
-            for statement in _begin(schema, removing=self.removal_follows or end == BASE):
+            for statement in _begin(schema, removing=self.removal_follows):
                 run(statement)
             _install.apply(run, schema, partial(_install.at_most, end))
 
@@ -191,13 +172,14 @@ def _command_errors() -> Iterator[None]:
 def _begin(schema: str, *, removing: bool = False) -> Iterator[str]:
     yield _install.READ_COMMITTED
     yield f"{LIFT_DURATION_LIMITS};"
+    # Django commits each step, so a refusal in the last one would leave an old release.
     if removing:
-        yield from (*_install.prelude(schema), _REJECT_JOBS, *_install.postlude())
+        yield from (*_install.prelude(schema), *_install.reject_jobs(), *_install.postlude())
 
 
 def _collect(editor: BaseDatabaseSchemaEditor, start: str, end: str) -> None:
     """Add one step to the output of `sqlmigrate`."""
     _settings.require_postgresql(editor.connection)
     schema = _settings.current().schema
-    editor.collected_sql += _begin(schema, removing=end == BASE)
+    editor.collected_sql += _begin(schema)
     editor.collected_sql += _install.script(schema, start, end)

@@ -48,7 +48,7 @@ class Failure:
     tasks belong to one `Tasks`. `get`, `in` and iteration do not. Serialize `dict(arguments)`.
     """
     reason: str
-    """Why the job is dead: failed, max attempts exceeded, expired or parent died."""
+    """Why it died: failed, max attempts exceeded, max crashes reached, expired or parent died."""
     error: str | None
     """The error of the last attempt, with its traceback."""
 

@@ -48,6 +48,7 @@ begin
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
   if not has_many_dependents then
     perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
   end if;

@@ -98,6 +98,7 @@ begin
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
+  perform _record_discarded_jobs(ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);

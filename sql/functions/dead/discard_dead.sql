@@ -32,6 +32,7 @@ begin
   where r.blocks;
   perform _unpark_group_jobs(items);
   perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
   perform _review_dependents(ids);
   return cardinality(ids)::bigint;
 end

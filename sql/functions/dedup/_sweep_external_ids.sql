@@ -15,6 +15,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   due record;
+  holder bigint;
   checked integer := 0;
 begin
   for due in
@@ -25,12 +26,19 @@ begin
     for update skip locked
   loop
     checked := checked + 1;
-    if _external_id_holder(due.queue_id, due.external_id) is null then
+    holder := _external_id_holder(due.queue_id, due.external_id);
+    if holder is null then
       delete from job_external_id x
       where x.external_id = due.external_id and x.queue_id = due.queue_id;
     else
+      -- _postponed_side_rows finds the id only through a job that one of its rows names.
+      holder := (
+        select x.job_id from job_external_id x
+        where x.external_id = due.external_id and x.queue_id = due.queue_id
+          and (x.job_id = holder) is true
+        limit 1);
       update job_external_id x
-      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
+      set sweep_at = (select * from _next_side_row_check(holder, x.created_at, clock))
       where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
     end if;
   end loop;

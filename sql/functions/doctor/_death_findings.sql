@@ -31,7 +31,7 @@ begin
     order by x.dead_at desc
     limit 100
   ) j
-  where q.current and j.reason = 'max attempts exceeded'
+  where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
     and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
   group by q.name
   order by q.name;

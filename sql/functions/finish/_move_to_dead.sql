@@ -38,7 +38,8 @@ begin
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
   -- With these reasons, the job's own worker has ended it, or it is not running.
-  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+  perform _notify_running(ids)
+  where reason not in ('failed', 'max attempts exceeded', 'max crashes reached');
 
   -- Delete each job, and insert either its dead letter or its row of dead_job.
   with removed as (

@@ -1,8 +1,8 @@
--- _record_discarded_jobs: makes the next sweep delete the side rows that remain of jobs that have
--- left history early.
+-- _record_discarded_jobs: makes the next sweep check the side rows of jobs that have left dead_job,
+-- or have left history early.
 --
 -- Locks:  the new rows of discarded_job.
--- Notes:  Call it after _delete_side_rows.
+-- Notes:  If the jobs are deleted, call it after _delete_side_rows.
 create or replace function _record_discarded_jobs(ids bigint[])
 returns void
 language plpgsql
@@ -11,7 +11,6 @@ set search_path from current
 as $$
 begin
   insert into discarded_job (job_id)
-  select unnest(_with_postponed_side_rows(ids))
-  on conflict do nothing;
+  select distinct s.job_id from _postponed_side_rows(ids) s;
 end
 $$;

@@ -1,8 +1,9 @@
--- _sweep_discarded_jobs: deletes the remaining side rows of up to n jobs in discarded_job, and
--- returns whether more may be due.
+-- _sweep_discarded_jobs: makes the side rows of up to n jobs in discarded_job due, and returns
+-- whether more jobs may be left.
 --
--- Locks:  the rows of discarded_job and the first rows of external ids (SKIP LOCKED); as
---         _delete_side_rows.
+-- Locks:  the rows of discarded_job and those side rows (SKIP LOCKED).
+-- Notes:  A job with a locked row stays in the table, because a sweep that still saw it as dead or
+--         done may be postponing that row.
 create or replace function _sweep_discarded_jobs(n integer)
 returns boolean
 language plpgsql
@@ -14,30 +15,34 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
-  ids constant bigint[] := array(
-    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
-  gone bigint[];
-  skipped bigint[];
+  entries tid[];
+  ids bigint[];
+  side record;
+  locked tid[];
+  skipped bigint[] := '{}'::bigint[];
 begin
-  if cardinality(ids) = 0 then
+  select array_agg(x.ctid), array_agg(x.job_id) into entries, ids
+  from (
+    select d.ctid, d.job_id from discarded_job d order by d.job_id limit n for update skip locked
+  ) x;
+  if entries is null then
     return false;
   end if;
-  -- An import can bring a job back with the same id.
-  gone := array(
-    select x.id from unnest(ids) x (id)
-    where not exists (select from _stored_job(x.id, clock) offset 0));
-  perform _delete_side_rows(gone);
-  -- _sweep_external_ids decides whether an id is free.
-  update job_external_id e
-  set sweep_at = '-infinity'
-  where e.ctid = any (array(
-    select x.ctid from job_external_id x
-    where x.job_id = any (gone) and x.number = 1
-    for update skip locked));
-
-  skipped := _with_postponed_side_rows(gone);
-  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
-  return found and cardinality(ids) = n;
+  for side in
+    select s.side_table, array_agg(s.address) as addresses, array_agg(s.job_id) as job_ids
+    from _postponed_side_rows(ids) s
+    group by s.side_table
+  loop
+    execute format('select array(select ctid from %s where ctid = any ($1) for update skip locked)',
+      side.side_table)
+    into locked using side.addresses;
+    execute format('update %s set sweep_at = ''-infinity'' where ctid = any ($1)', side.side_table)
+    using locked;
+    skipped := skipped || array(
+      select u.id from unnest(side.addresses, side.job_ids) u (address, id)
+      where u.address not in (select unnest(locked)));
+  end loop;
+  delete from discarded_job d where d.ctid = any (entries) and d.job_id <> all (skipped);
+  return found and cardinality(entries) = n;
 end
 $$;

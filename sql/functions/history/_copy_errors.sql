@@ -15,8 +15,10 @@ as $$
 begin
   insert into job_error (
     job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error, details)
-  select new_id, e.number, e.failed_job_id, e.failed_at, e.sweep_at, e.attempt, e.worker, e.error,
-    e.details
+  select new_id, e.number, e.failed_job_id, e.failed_at,
+    -- The check of a job that has just been redriven may still be postponed forever.
+    case when e.number = 1 then least(e.sweep_at, _now() + interval '24 hours') end,
+    e.attempt, e.worker, e.error, e.details
   from job_error e
   where e.job_id = old_id
   on conflict do nothing;

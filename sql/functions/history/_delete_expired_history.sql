@@ -2,8 +2,9 @@
 -- and returns the number of days that they belonged to.
 --
 -- Locks:  the deleted rows.
--- Notes:  For claims, and for partitions that also hold unexpired rows: done_job_long, and a
---         partition of the ring that was used again before a sweep truncated it.
+-- Notes:  For claims, for partitions that a sweep cannot lock, and for those that also hold
+--         unexpired rows: done_job_long, and a partition of the ring that was used again before a
+--         sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
 --         _purge_dead_jobs, the stored size counts. n rows spend all the bytes, which tells the
 --         caller that work is left.

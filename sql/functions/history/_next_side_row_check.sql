@@ -13,10 +13,11 @@ language sql
 stable
 as $$
   select coalesce(
+    -- Whatever deletes the row of dead_job calls _record_discarded_jobs, which resumes the checks.
+    (select timestamptz 'infinity' from dead_job d where d.id = _next_side_row_check.job_id),
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
     -- restored. A discard misses an external id that a concurrent producer gives the job through
-    -- its dedup key, so check at least every 14 days. That also keeps the time finite, as
-    -- _with_postponed_side_rows requires.
+    -- its dedup key, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),

@@ -1,10 +1,12 @@
 -- _sweep_history: removes history that expired before today (UTC), and returns the number of days
 -- removed.
 --
--- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
---         cannot be locked within 20 ms is left for the next call.
+-- Locks:  each truncated partition, exclusively, until the transaction ends; as
+--         _delete_expired_history.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
+--         Overlapping readers can keep a partition locked forever. If the lock is not granted
+--         in 20 ms, one batch of rows is deleted instead, and the next call tries the lock again.
 create or replace function _sweep_history()
 returns bigint
 language plpgsql
@@ -18,6 +20,8 @@ declare
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
+  holds_lock boolean := false;
+  is_in_use boolean := false;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
   if not _try_history_lock() then
@@ -44,13 +48,27 @@ begin
       continue when coalesce(pg_relation_size(part), 0) = 0;
       execute format('lock table %s in access exclusive mode', part);
       -- An ack may have written to the partition before the lock was granted.
-      continue when (upper(_expiry_days(part)) <= today) is not true;
-      execute format('truncate %1$s; analyze %1$s', part);
-      removed := removed + 1;
+      if upper(_expiry_days(part)) <= today then
+        execute format('truncate %1$s; analyze %1$s', part);
+        removed := removed + 1;
+      end if;
+      holds_lock := true;
     exception when lock_not_available or object_in_use then
+      is_in_use := true;
       exit;
     end;
   end loop;
+
+  -- Readers would wait for the deletion behind an exclusive lock, so the next call does it then.
+  if is_in_use and not holds_lock then
+    foreach part in array expired loop
+      begin
+        removed := removed + _delete_expired_history(part, today, 100000);
+      exception when lock_not_available then
+        null;
+      end;
+    end loop;
+  end if;
   return removed;
 end
 $$;

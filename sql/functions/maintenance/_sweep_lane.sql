@@ -1,8 +1,8 @@
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _cancel_superseded,
---         _dead_letter_jobs, _recover_leases, _requeue_late_jobs and _advance_tail.
--- Raises: as _exhaustion_errors.
+--         _dead_letter_exhausted, _recover_leases, _requeue_late_jobs and _advance_tail.
+-- Raises: as _dead_letter_exhausted.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
 --         `whole` is true for sweep and sweep_queue, which search further than a claim does.
@@ -86,9 +86,8 @@ begin
     end if;
   end if;
 
-  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
-  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
+  exhausted := case when locked.exhausted is null then 0
+    else _dead_letter_exhausted(locked.exhausted) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;

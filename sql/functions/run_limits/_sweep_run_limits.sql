@@ -43,7 +43,9 @@ begin
       perform _record_start(ended.job_id, ended.token, ended.started_at);
     end if;
   end loop;
-  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  update run_limit r
+  set sweep_at = (select * from _next_side_row_check(r.job_id, null, clock))
+  where r.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;

@@ -46,7 +46,7 @@ begin
     perform _record_errors(crashed.exhausted, crashed.attempt_errors);
     cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
     perform _dead_letter_jobs(
-      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+      array_agg(u.id order by u.id), 'max crashes reached', array_agg(u.error order by u.id))
     from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
     where u.id <> all (cancelled)
     having count(*) > 0;

@@ -83,7 +83,7 @@ begin
       end if;
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
-        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+        '{failed,max attempts exceeded,max crashes reached,expired,parent died,queue dropped}');
     when 'done_job' then
       perform _check_choice(
         'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');

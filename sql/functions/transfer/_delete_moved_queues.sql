@@ -60,7 +60,7 @@ begin
   end if;
   perform _delete_side_rows(unfinished || finished);
   delete from job_external_id x where x.queue_id = any (queue_ids);
-  perform _record_discarded_jobs(finished);
+  perform _record_discarded_jobs(unfinished || finished);
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(

@@ -142,6 +142,7 @@ def test_unread_input_is_reported(client):
     # Wine cannot inspect a Linux pipe, so the program creates a Windows one.
     program = (
         "import os, sys; reader, writer = os.pipe(); os.write(writer, b'1'); os.dup2(reader, 0);"
-        " sys.stderr = sys.stdout; from pgq_sql.cli import main; main()"
+        " sys.stderr = sys.stdout; from pgq_sql.cli import main\n"
+        "try: main()\nexcept SystemExit as error: assert error.code == 2"
     )
-    assert b"stdin is read only if" in python("-c", program, "enqueue", "q")
+    assert b"stdin has input" in python("-c", program, "enqueue", "q")

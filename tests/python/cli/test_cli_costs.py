@@ -74,7 +74,7 @@ def test_admin_suffices(client, conn, role):
 @pytest.mark.parametrize(
     ("command", "is_advised"),
     [
-        ("redrive --queue q --older-than 0", False),
+        ("redrive --queue q --in-batches", False),
         ("discard 1", False),
         ("redrive --letters q", True),
         ("discard --queue q --yes", True),
@@ -88,7 +88,7 @@ def test_a_timeout_on_a_whole_queue_advises_batches(client, conn, database, comm
         env = {"PGOPTIONS": "-c statement_timeout=300ms"}
         err = pgq(database, *command.split(), env=env, fails=True).err
     assert "statement timeout" in err
-    assert ("add --older-than 0" in err) == is_advised
+    assert ("add --in-batches" in err) == is_advised
 
 
 def test_a_backslash_that_is_no_escape_needs_no_count_of_all_errors(client, database):

@@ -3,6 +3,7 @@
 import gzip
 import io
 import os
+import sys
 from itertools import product
 
 import pytest
@@ -10,6 +11,7 @@ import typer
 
 from pgq_sql.cli._input import lines, payloads
 from support.commands.cli import UNREACHABLE, pgq
+from support.install.install_methods import run
 
 
 def test_encodings_and_line_ends(tmp_path):
@@ -42,16 +44,39 @@ def test_one_array_is_one_job(database, client):
     assert [job.payload for job in client.list_jobs()] == [[1, 2], [3], [4]]
 
 
-@pytest.mark.parametrize("data", ["", "[1]"])
-def test_unread_stdin(data, monkeypatch, capsys):
+@pytest.mark.parametrize(
+    ("command", "default"), [("enqueue q", "{}"), ("publish t", "{}"), ("signal 1 go", "null")]
+)
+def test_unread_stdin_is_an_error(database, client, conn, command, default):
+    client.subscribe("t", "q")
+    client.enqueue("q")
+    stored = "select (select count(*) from pgq_sql.jobs) + count(*) from pgq_sql.job_step"
+    program = (sys.executable, "-m", "pgq_sql", *command.split())
+    refused = run(*program, dsn=database, text="[1]", fails=True)
+    assert refused.code == 2
+    assert f"pass '{default}'" in refused.err
+    assert conn.execute(stored).fetchone() == (1,)
+    run(*program, default, dsn=database, text="[1]")
+    assert conn.execute(stored).fetchone() == (2,)
+
+
+@pytest.mark.parametrize("is_open", [False, True])
+def test_an_empty_pipe_is_no_input(monkeypatch, is_open):
     reader, writer = os.pipe()
-    os.write(writer, data.encode())
-    os.close(writer)
-    with os.fdopen(reader) as stdin:
+    with os.fdopen(reader) as stdin, os.fdopen(writer, "w") as other_end:
+        if not is_open:
+            other_end.close()
         monkeypatch.setattr("sys.stdin", stdin)
         assert payloads.read_payload(None, lambda: 0).text == "{}"
-        assert stdin.read() == data
-    assert ("stdin is read only" in capsys.readouterr().err) == bool(data)
+
+
+def test_a_file_on_stdin_is_rejected_without_being_read(monkeypatch, tmp_path):
+    (tmp_path / "input").write_text("[1]")
+    with (tmp_path / "input").open() as stdin:
+        monkeypatch.setattr("sys.stdin", stdin)
+        with pytest.raises(typer.BadParameter, match="stdin has input"):
+            payloads.read_payload(None, lambda: 0)
+        assert stdin.read() == "[1]"
 
 
 @pytest.mark.parametrize("read", [payloads.read_lines, payloads.read_payload])

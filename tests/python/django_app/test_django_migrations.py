@@ -107,14 +107,14 @@ def test_several_steps_share_a_transaction_and_keep_the_jobs(new_project, connec
         try:
             call_command(Migrate(), "pgq_sql", "zero", verbosity=0)
         except CommandError as error:
-            assert "would delete the jobs of these queues: q. To delete" in str(error), error
+            assert "would delete live or dead jobs" in str(error), error
         call_command("migrate", check_unapplied=True, verbosity=0)
         call_command(Migrate(), "pgq_sql", "0001", verbosity=0)
         with connection.cursor() as cursor:
             cursor.execute("select count(*) from pgq_sql.jobs")
             assert cursor.fetchone() == (1,)
 
-        _install.migrate(_settings.conninfo(), to="base", downgrade=True)
+        _install.migrate(_settings.conninfo(), to="base", downgrade=True, force=True)
         call_command("migrate", "pgq_sql", "zero", verbosity=0)
     """)
     steps = len(RELEASES) - 1
@@ -194,7 +194,7 @@ def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, conn):
     run(RELEASES[:1], False)
     migrated = connect(new_project.dsn)
     migrated.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '{}')")
-    assert "would delete the jobs" in run(RELEASES[:1], True, fails=True).err
+    assert "would delete live or dead jobs" in run(RELEASES[:1], True, fails=True).err
     migrated.execute("select pgq_sql.drop_queue('q', force => true)")
     run(RELEASES[1:], False)
     assert catalog.read(migrated) == catalog.read(conn)

@@ -74,7 +74,11 @@ def test_installation_and_removal(name, empty_database, conn, role, tmp_path):
         select pgq_sql.create_queue('q', keep_done => '1 day'), pgq_sql.enqueue('q');
         select pgq_sql.cancel(job_id) from pgq_sql.enqueue('q');
         select pgq_sql.dead_letter_job(job_id) from pgq_sql.enqueue('q')""")
-    done = method.down(empty_database, "pgq_sql", tmp_path)
+    with pytest.raises((AssertionError, psycopg.Error), match="would delete live or dead jobs"):
+        method.down(empty_database, "pgq_sql", tmp_path)
+    assert value(conn, "select count(*) from pgq_sql.all_jobs") == 3
+    assert_healthy(conn)
+    done = method.down(empty_database, "pgq_sql", tmp_path, force=True)
     assert (done.out + done.err).count(DELETES) == 1
     assert application(conn) == before
     functions = (

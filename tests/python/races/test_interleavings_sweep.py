@@ -289,10 +289,10 @@ def test_history_reader_blocks_neither_sweeps_nor_acks(history):
     sweep = "count from sweep() where task = 'history'"
     with reader.transaction():
         assert run_step(reader, "count(*) from done_job") == 1
-        assert run_step(sweeper, sweep) == 0
+        assert run_step(sweeper, sweep) == 1
         assert run_step(acker, "ack(2, 1)") == "acked"
-        assert run_step(reader, "count(*) from done_job") == 2
-    assert run_step(sweeper, sweep) == 1
+        assert run_step(reader, "array_agg(id) from done_job") == [2]
+    assert run_step(sweeper, sweep) == 0
     assert history.job_states() == [(2, "done", 1, 1)]
 
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from support.install.upgrade import migrate
 from support.postgres.sql import scalar
 from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject
@@ -157,9 +158,9 @@ def running(conn):
     return 1
 
 
-def side_rows(conn):
+def side_rows(conn, tables=SIDE_TABLES):
     """Return the versions of each side table's rows."""
-    return {name: conn.execute(f"select xmin from {name}").fetchall() for name in SIDE_TABLES}
+    return {name: conn.execute(f"select xmin from {name}").fetchall() for name in tables}
 
 
 def sweep_at(conn, seconds):
@@ -217,3 +218,107 @@ def test_the_side_rows_of_a_restored_and_purged_job_go_within_a_day(conn, runnin
     conn.execute("select restore_job(1)")
     conn.execute("select purge_queue('q'), discard_done(1)")
     assert not any(sweep_at(conn, 2 * DAY).values())
+
+
+ALL_SIDE_TABLES = [*SIDE_TABLES, "failure_hook", "follow_up", "job_retention", "run_limit"]
+
+
+@pytest.fixture
+def dead(conn):
+    """The side rows of a dead job that has one in each table, after their first check."""
+    conn.execute("""
+        select create_queue('hooks'), enqueue('q', options => '{"external_id": "ann@example.com",
+          "keep_dead": "1 year", "max_run_time": "1 hour", "on_failure": {"queue": "hooks"}}');
+        select heartbeat(job_id, token), save_step(job_id, token, 'one', '1'),
+          save_retry_state(job_id, token, 1), fail_step(job_id, token, 'two', 3)
+        from claim('q', 'w');
+        select dead_letter(id, token, 'failed') from job where id = 1""")
+    rows = all_rows_after_sweep(conn, 2 * DAY)
+    assert all(rows.values()), rows
+    return rows
+
+
+def all_rows_after_sweep(conn, seconds):
+    sweep_at(conn, seconds)
+    return side_rows(conn, ALL_SIDE_TABLES)
+
+
+def test_sweeps_do_not_write_the_side_rows_of_a_dead_job(conn, dead):
+    for day in 3, 30, 300:
+        assert all_rows_after_sweep(conn, day * DAY) == dead
+
+
+ENDS_OF_DEATH = {
+    "discard": "select discard_dead('{1}')",
+    "redrive": "select redrive('{1}'); select purge_queue('q')",
+    "two redrives": """select redrive('{1}'); select dead_letter_job(1); select redrive('{1}');
+        select purge_queue('q')""",
+    "dead letter": """select redrive('{1}'); select alter_queue('q', dead_letter_queue => 'hooks');
+        select dead_letter_job(1); select purge_queue('hooks')""",
+}
+
+
+@pytest.mark.parametrize("end", ENDS_OF_DEATH)
+def test_the_side_rows_of_a_job_that_was_dead_are_deleted_after_it(conn, dead, end):
+    conn.execute(ENDS_OF_DEATH[end])
+    assert not any(all_rows_after_sweep(conn, 4 * DAY).values())
+    assert scalar(conn, "select count(*) from discarded_job") == 0
+
+
+def test_the_side_rows_of_a_dead_job_are_deleted_after_its_keep_dead(conn, dead):
+    assert not any(all_rows_after_sweep(conn, 400 * DAY).values())
+
+
+def test_a_job_is_redriven_while_a_sweep_postpones_its_side_rows(conn, session, running):
+    conn.execute("select dead_letter(id, token) from job")
+    # A redrive would wait for the sweep's locks on these rows.
+    conn.execute("delete from step_failure; delete from retry_state")
+    other = session()
+    with other.transaction():
+        sweep_at(other, DAY)
+        conn.execute("select redrive('{1}')")
+        sweep_at(conn, DAY)
+    conn.execute("select purge_queue('q')")
+    assert not any(sweep_at(conn, 3 * DAY).values())
+
+
+def test_a_sweep_postpones_side_rows_during_a_second_redrive(conn, session, dead):
+    conn.execute("select redrive('{1}'); select dead_letter_job(1)")
+    other = session()
+    with other.transaction():
+        other.execute("select redrive('{1}')")
+        sweep_at(conn, 3 * DAY)
+    conn.execute("select purge_queue('q')")
+    assert not any(all_rows_after_sweep(conn, 5 * DAY).values())
+
+
+def test_the_external_id_of_a_dead_letter_that_has_died_is_not_rewritten(conn):
+    conn.execute("""
+        select create_queue('letters'), alter_queue('q', dead_letter_queue => 'letters');
+        select dead_letter_job(job_id) from enqueue('q', options => '{"external_id": "a"}');
+        select dead_letter_job(2)""")
+    first = sweep_at(conn, 2 * DAY)
+    assert first["job_external_id"]
+    assert sweep_at(conn, 30 * DAY) == first
+    conn.execute("select discard_dead('{2}')")
+    assert not any(sweep_at(conn, 30 * DAY).values())
+
+
+def test_a_downgrade_resumes_the_checks_of_side_rows(conn, dead):
+    conn.execute("select redrive('{1}'); select dead_letter_job(1); select redrive('{1}')")
+    migrate(conn, "0013")
+    inject(conn, STOPPED_CLOCK)
+    conn.execute("select purge_queue('q')")
+    assert not any(all_rows_after_sweep(conn, 36500 * DAY).values())
+
+
+def test_expired_history_goes_although_a_reader_is_always_open(conn, session):
+    for day in 0, 1, 2, 6:
+        at(conn, day * DAY)
+        kept = ack(conn, start(conn))
+    reader = session()
+    with reader.transaction():
+        reader.execute("select get_job(1)")
+        at(conn, 12 * DAY)
+        assert scalar(conn, "select count from sweep() where task = 'history'") == 3
+        assert scalar(conn, "select array_agg(id) from done_job") == [kept]

@@ -16,6 +16,8 @@ from support.install.upgrade import column, migrate
 from support.postgres.servers import wait_until
 from support.worker.workers import crash, running
 
+CRASHED, EXHAUSTED = "max crashes reached", "max attempts exceeded"
+
 
 @pytest.fixture
 def job_id(client):
@@ -91,24 +93,67 @@ def test_a_wait_for_the_job_names_the_crashes(client, job_id):
         client.wait(job_id)
 
 
-def test_the_cli_shows_the_crash_limit_before_the_reason(client, job_id, database):
+def test_the_cli_shows_and_selects_the_reason(client, job_id, database):
     client.alter_queue("q", max_crashes=4)
     crash(client, job_id, times=4)
     text = pgq(database, "job", str(job_id)).out
-    assert re.search(r"(?s)died_of +max_crashes reached.*reason +max attempts exceeded", text)
-    shown = pgq_json(database, "job", str(job_id))
-    assert shown["reason"] == "max attempts exceeded"
-    assert "died_of" not in shown
+    assert re.search(r"reason +max crashes reached", text)
+    assert "crashed 4 times" in text
+    assert len(pgq_json(database, "dead", "--reason", CRASHED)) == 1
+    assert pgq_json(database, "dead", "--reason", EXHAUSTED) == []
 
 
-def test_attempts_that_are_added_after_a_death_are_no_crash_limit(client, database):
+def test_one_sweep_gives_each_job_its_own_reason(client, conn, job_id):
+    client.alter_queue("q", max_crashes=4)
+    crash(client, job_id, times=3)
+    other = client.enqueue("q", max_attempts=1).job_id
+    with conn.transaction():
+        conn.execute("select pgq_sql.promote(%s)", [job_id])
+        for worker in "ab":
+            conn.execute("select pgq_sql.claim('q', %s, visibility_timeout => '1 s')", [worker])
+    conn.execute("select pg_sleep(1)")
+    assert column(conn, "select count from pgq_sql.sweep() where task = 'exhausted'") == [2]
+    assert [client.get_job(one).reason for one in (job_id, other)] == [CRASHED, EXHAUSTED]
+
+
+def test_a_dead_letter_has_the_reason_and_the_death_is_counted(client, conn, job_id):
+    client.create_queue("letters")
+    client.alter_queue("q", max_crashes=4, dead_letter_queue="letters")
+    crash(client, job_id, times=4)
+    (letter,) = client.find_jobs({"reason": CRASHED})
+    assert (letter.queue, letter.payload["reason"]) == ("letters", CRASHED)
+    assert column(conn, "select dead_letters from pgq_sql.queue_metrics() where queue = 'q'") == [1]
+    migrate(conn, "0013")
+    assert column(conn, "select job_id from pgq_sql.redrive_queue('letters')") == [job_id]
+
+
+def test_migrations_and_imports_convert_the_reason(client, conn, job_id, server, template):
+    def assert_import_has_the_reason():
+        lines = column(conn, "select * from pgq_sql.export_jobs()")
+        with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
+            target.import_jobs(lines)
+            assert [job.reason for job in target.list_jobs()] == [CRASHED, EXHAUSTED]
+
+    reasons = "select reason from pgq_sql.dead_jobs order by job_id"
+    client.alter_queue("q", max_crashes=4)
+    crash(client, job_id, times=4)
+    crash(client, client.enqueue("q", max_attempts=1).job_id, times=1)
+    assert_import_has_the_reason()
+    migrate(conn, "0013")
+    assert column(conn, reasons) == [EXHAUSTED, EXHAUSTED]
+    assert_import_has_the_reason()
+    migrate(conn)
+    assert column(conn, reasons) == [CRASHED, EXHAUSTED]
+
+
+def test_attempts_that_are_added_after_a_death_are_no_crash_limit(client):
     client.alter_queue("q", max_attempts=2, max_crashes=4)
     job_id = client.enqueue("q").job_id
     crash(client, job_id, times=2)
     client.alter_queue("q", max_attempts=42)
     client.change_jobs("reconfigure", {"queue": "q", "state": "dead"})
     assert client.get_job(job_id).max_attempts == 42
-    assert "died_of" not in pgq(database, "job", str(job_id)).out
+    assert client.get_job(job_id).reason == EXHAUSTED
 
 
 def test_the_cli_sets_shows_and_resets_the_option(database):
@@ -163,6 +208,4 @@ def test_the_dashboard_shows_the_crash_limit_first(client, job_id, database):
         assert "Why did this job die?" not in web.get(f"/jobs/{job_id}").text
         crash(client, job_id, times=1)
         page = web.get(f"/jobs/{job_id}").text
-    assert re.search(
-        r"(?s)Why did this job die\?.*max_crashes reached.*max attempts exceeded", page
-    )
+    assert re.search(r"(?s)Why did this job die\?.*max_crashes reached.*max crashes reached", page)

@@ -81,7 +81,7 @@ select is_empty($$ select from find_jobs('{"state": "retrying"}') $$,
   'a job that the next sweep dead-letters is not retrying');
 select sweep_queue('q');
 select results_eq($$ select reason, last_error from all_jobs where queue = 'q' $$,
-  $$ values ('max attempts exceeded', 'max_crashes reached: the job crashed 4 times in a row') $$,
+  $$ values ('max crashes reached', 'max_crashes reached: the job crashed 4 times in a row') $$,
   'the error names the option');
 select is((select count(*) from jobs where queue = 'hooks'), 1::bigint, 'on_failure runs');
 select is((select count(*) from job_errors where job_id = pg_temp.id('a')), 4::bigint,

@@ -197,14 +197,14 @@ select pg_temp.at('4 days 12:01');
 select is(pg_temp.swept(), 1::bigint, 'it is truncated after midnight');
 select is((select count(*) from done_job), 0::bigint, 'its rows are removed');
 
--- An open cursor in the same session delays truncation but does not fail the sweep.
+-- An open cursor in the same session prevents the truncation, so the sweep deletes the rows.
 select ack(job, token) from pg_temp.held('q', '"read"');
 declare reader cursor for select * from done_jobs;
 fetch reader;
 select pg_temp.at('8 days');
-select is(pg_temp.swept(), 0::bigint, 'a partition that is being read is not truncated');
+select cmp_ok(pg_temp.swept(), '>', 0::bigint, 'a partition that is being read is emptied');
 close reader;
-select cmp_ok(pg_temp.swept(), '>', 0::bigint, 'the next sweep truncates it');
+select is(pg_temp.swept(), 0::bigint, 'nothing is left for the next sweep');
 
 -- A change of keep_done applies only to new jobs.
 select enqueue('q', '"short"');

@@ -103,7 +103,8 @@ class InstallMethod:
     """The commands that install, remove and migrate a schema."""
 
     up: Callable[[str, str, Path], Done]
-    down: Callable[[str, str, Path], Done]
+    down: Callable[..., Done]
+    """Takes the arguments of `up`, and optionally `force`."""
     migrate: Callable[[str, str, str, Path], Done]
     """Upgrades or downgrades schema pgq_sql. Arguments: DSN, start release, end release, folder."""
 
@@ -167,13 +168,21 @@ def _alembic_offline(dsn: str, schema: str, *arguments: str) -> Done:
     return psql(dsn, text=alembic(None, "-x", f"schema={schema}", *arguments, "--sql").out)
 
 
+def _removal(force: bool) -> list[str]:
+    return ["--from", NEWEST, "--to", "base", *["--force"] * force]
+
+
+def _x(force: bool) -> list[str]:
+    return ["-x", "force=true"] * force
+
+
 def _application(driver: str) -> InstallMethod:
     return InstallMethod(
         lambda dsn, schema, folder: alembic(
             dsn, "upgrade", "head", cwd=application(folder, schema, driver)
         ),
-        lambda dsn, schema, folder: alembic(
-            dsn, "downgrade", "base", cwd=application(folder, schema, driver)
+        lambda dsn, schema, folder, force=False: alembic(
+            dsn, *_x(force), "downgrade", "base", cwd=application(folder, schema, driver)
         ),
         partial(_migrate_application, driver),
     )
@@ -187,34 +196,38 @@ def _application_offline(dsn: str, schema: str, folder: Path, *arguments: str) -
 INSTALL_METHODS = {
     "psql -f pgq_sql.sql": InstallMethod(
         lambda dsn, schema, _: psql(dsn, "-v", f"schema={schema}", "-f", SINGLE_FILE),
-        lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
+        lambda dsn, schema, _, force=False: _sql(dsn, schema, *_removal(force)),
         _migrate_sql,  # The single file only installs.
     ),
     "pgq sql": InstallMethod(
         lambda dsn, schema, _: _sql(dsn, schema),
-        lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
+        lambda dsn, schema, _, force=False: _sql(dsn, schema, *_removal(force)),
         _migrate_sql,
     ),
     "plain SQL": InstallMethod(
         lambda dsn, schema, _: _plain(dsn, schema),
-        lambda dsn, schema, _: _plain(dsn, schema, "--from", NEWEST, "--to", "base"),
+        lambda dsn, schema, _, force=False: _plain(dsn, schema, *_removal(force)),
         _migrate_plain,
     ),
     "pgq migrate": InstallMethod(
         lambda dsn, schema, _: pgq(dsn, "migrate", "--schema", schema),
-        lambda dsn, schema, _: pgq(
-            dsn, "migrate", "--schema", schema, "--downgrade", "--to", "base"
+        lambda dsn, schema, _, force=False: pgq(
+            dsn, "migrate", "--schema", schema, "--downgrade", "--to", "base", *["--force"] * force
         ),
         _migrate_cli,
     ),
     "alembic": InstallMethod(
         lambda dsn, schema, _: alembic(dsn, "-x", f"schema={schema}", "upgrade", "head"),
-        lambda dsn, schema, _: alembic(dsn, "-x", f"schema={schema}", "downgrade", "base"),
+        lambda dsn, schema, _, force=False: alembic(
+            dsn, "-x", f"schema={schema}", *_x(force), "downgrade", "base"
+        ),
         _migrate_alembic,
     ),
     "alembic --sql": InstallMethod(
         lambda dsn, schema, _: _alembic_offline(dsn, schema, "upgrade", "head"),
-        lambda dsn, schema, _: _alembic_offline(dsn, schema, "downgrade", f"{NEWEST}:base"),
+        lambda dsn, schema, _, force=False: _alembic_offline(
+            dsn, schema, *_x(force), "downgrade", f"{NEWEST}:base"
+        ),
         _migrate_alembic_offline,
     ),
     "application, psycopg": _application("psycopg"),
@@ -222,8 +235,8 @@ INSTALL_METHODS = {
     "application, asyncpg": _application("asyncpg"),
     "application --sql": InstallMethod(
         lambda dsn, schema, folder: _application_offline(dsn, schema, folder, "upgrade", "head"),
-        lambda dsn, schema, folder: _application_offline(
-            dsn, schema, folder, "downgrade", "app_3:base"
+        lambda dsn, schema, folder, force=False: _application_offline(
+            dsn, schema, folder, *_x(force), "downgrade", "app_3:base"
         ),
         partial(_migrate_application, "none"),
     ),
@@ -247,7 +260,9 @@ def application(folder: Path, schema: str, driver: str) -> Path:
         # A table created after the queue in the same revision belongs in the application's schema.
         (2, f'pgq_sql.alembic.upgrade(op, to="{NEWEST}", schema={schema!r})\n'
             '    op.create_table("app_after", sa.Column("id", sa.Integer))',
-         f'pgq_sql.alembic.downgrade(op, from_="{NEWEST}", schema={schema!r})\n'
+         'from alembic import context\n'
+         '    force = "force=true" in context.get_x_argument()\n'
+         f'    pgq_sql.alembic.downgrade(op, from_="{NEWEST}", schema={schema!r}, force=force)\n'
          '    op.drop_table("app_after")'),
         (3, 'op.add_column("app_after", sa.Column("note", sa.Text))',
          'op.drop_column("app_after", "note")'),

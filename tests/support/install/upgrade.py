@@ -52,8 +52,9 @@ def previous_in_ci(releases=OLDER, *, also=None):
 
 @cache
 def script(start: str, end: str) -> bytes:
-    """Return the output of `pgq sql` without its final COMMIT."""
-    text = pgq(None, "sql", "--from", start, "--to", end).out.rstrip()
+    """Return the output of `pgq sql` without its final COMMIT. A removal is forced."""
+    force = ["--force"] if end == "base" else []
+    text = pgq(None, "sql", "--from", start, "--to", end, *force).out.rstrip()
     assert text.endswith("commit;")
     return text.removesuffix("commit;").encode()
 

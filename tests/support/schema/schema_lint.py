@@ -32,6 +32,7 @@ DYNAMIC_SQL = frozenset(
         "_revoke_reads",
         "_sweep_history",
         "_sweep_side_table",
+        "_sweep_discarded_jobs",
         "_expiry_days",
         "_index_history",
         "_index_unused_history",

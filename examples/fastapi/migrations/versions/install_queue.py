@@ -14,10 +14,4 @@ def upgrade() -> None:
 
 
 def downgrade() -> None:
-    op.execute("""do $$ begin
-      lock table pgq_sql.jobs, pgq_sql.dead_jobs in share mode;
-      if exists (select from pgq_sql.jobs) or exists (select from pgq_sql.dead_jobs) then
-        raise exception 'removing pgq_sql would delete live or dead jobs';
-      end if;
-    end $$""")
     pgq_sql.alembic.downgrade(op, to="base", from_="0014")  # deletes all queues and their history

@@ -41,6 +41,9 @@ Downgrade = Annotated[
         "--downgrade", help="Allow a downgrade, which can lose data. base drops the schema."
     ),
 ]
+Force = Annotated[
+    bool, typer.Option("--force", help="Remove the schema even if it has live or dead jobs.")
+]
 Shard = Annotated[
     int | None,
     typer.Option(
@@ -67,6 +70,7 @@ def migrate(
     to: End = _install.HEAD,
     check: Check = False,
     downgrade: Downgrade = False,
+    force: Force = False,
     shard: Shard = None,
     unlogged: Unlogged = False,
 ) -> Result | None:
@@ -80,9 +84,10 @@ def migrate(
     change, one at a time.
     """
     _validate_target(to, check=check, downgrade=downgrade)
+    _validate_force(to, force=force)
     if check and (shard is not None or unlogged):
         raise typer.BadParameter("--check cannot be combined with --shard or --unlogged")
-    migrate_schema = partial(_migrate_schema, ctx, to, downgrade, shard, unlogged)
+    migrate_schema = partial(_migrate_schema, ctx, to, downgrade, force, shard, unlogged)
     if tasks is not None:
         ctx.reject("with MODULE:TASKS", "to", "downgrade")
         return _migrate_tasks(ctx, tasks, None if check else migrate_schema)
@@ -124,12 +129,18 @@ def _migrate_tasks(
 
 
 def _migrate_schema(
-    ctx: Invocation, to: str, downgrade: bool, shard: int | None, unlogged: bool
+    ctx: Invocation, to: str, downgrade: bool, force: bool, shard: int | None, unlogged: bool
 ) -> Result:
     storage = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
     with connection_hint(ctx.dsn):
         change = _install.migrate(
-            ctx.dsn, to=to, schema=ctx.schema, downgrade=downgrade, shard=shard, unlogged=unlogged
+            ctx.dsn,
+            to=to,
+            schema=ctx.schema,
+            downgrade=downgrade,
+            force=force,
+            shard=shard,
+            unlogged=unlogged,
         )
     if host := current_host.get():
         host.after_migrate()
@@ -148,6 +159,11 @@ def _validate_target(to: str, *, check: bool, downgrade: bool) -> None:
         fail(f"{host.name} migrate installs only the latest release. {host.release_hint}", USAGE)
     if downgrade and to == _install.HEAD:
         raise typer.BadParameter("--downgrade needs --to: a release, or base to remove the schema")
+
+
+def _validate_force(to: str, *, force: bool) -> None:
+    if force and to != BASE:
+        raise typer.BadParameter("--force applies only to a removal, with --to base")
 
 
 def _repair_indexes(ctx: Invocation) -> tuple[list[str], bool]:
@@ -219,18 +235,20 @@ def sql(
     ctx: Invocation,
     start: Start = BASE,
     to: End = _install.HEAD,
+    force: Force = False,
     shard: Shard = None,
     unlogged: Unlogged = False,
     no_transaction: NoTransaction = False,
 ) -> Result:
     """Print an SQL script that has the effect of migrate."""
+    _validate_force(to, force=force)
     first, last = _install.resolve(start), _install.resolve(to)
     storage = Storage(shard, unlogged)
     if no_transaction:
-        header, script = [], [_plain.script(ctx.schema, first, last, storage)]
+        header, script = [], [_plain.script(ctx.schema, first, last, storage, force=force)]
     else:
         header = ["-- One transaction. With psql: psql -v ON_ERROR_STOP=1 -f FILE"]
-        statements = _install.script(ctx.schema, first, last, storage)
+        statements = _install.script(ctx.schema, first, last, storage, force=force)
         script = ["begin;", _install.READ_COMMITTED, *statements, "commit;"]
     use_utf8()  # the locale may not cover the schema's name
     return Result(

@@ -22,6 +22,8 @@ from .parsers import Raw, json_value, too_large
 
 EXPORT_FORMAT = "pgq_sql.export"
 _MAX_HEADER = 1 << 16
+# The writer of a pipe may be slow. The wait must end, because an inherited pipe can stay idle.
+_PIPE_WAIT_MS = 1000
 ONE_PER_LINE = "Each line must hold one whole JSON value"
 
 
@@ -47,15 +49,24 @@ def payload_limit(
 def read_payload(text: str | None, limit: Limit) -> Raw:
     """Parse the PAYLOAD argument, reading stdin if it is `-`."""
     if text is None:
-        if _stdin_has_input():
-            warn("the payload is {}, because stdin is read only if PAYLOAD is -")
+        _reject_unread_stdin("PAYLOAD", "{}")
         return Raw("{}")
     return _parse(read_stdin(limit) if text == "-" else text, "PAYLOAD")
 
 
-def read_value(text: str) -> Raw:
+def read_value(text: str | None) -> Raw | None:
     """Parse the VALUE argument, reading stdin if it is `-`."""
+    if text is None:
+        _reject_unread_stdin("VALUE", "null")
+        return None
     return _parse(read_stdin() if text == "-" else text, "VALUE")
+
+
+def _reject_unread_stdin(argument: str, default: str) -> None:
+    if _stdin_has_input():
+        raise typer.BadParameter(
+            f"stdin has input, but is read only if {argument} is -. To ignore it, pass '{default}'"
+        )
 
 
 def _stdin_has_input() -> bool:
@@ -70,7 +81,7 @@ def _stdin_has_input() -> bool:
                 return bool(_winapi.PeekNamedPipe(msvcrt.get_osfhandle(sys.stdin.fileno()))[0])
             poll = select.poll()
             poll.register(sys.stdin)
-            return any(events & select.POLLIN for _, events in poll.poll(0))
+            return any(events & select.POLLIN for _, events in poll.poll(_PIPE_WAIT_MS))
         return stat.S_ISREG(status.st_mode) and status.st_size > 0
     return False
 

@@ -12,7 +12,6 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from ..._text._controls import CONTROLS, escaped
-from ..._text._crash_limit import died_at_crash_limit
 from . import _format
 from ._outcomes import messages
 
@@ -24,7 +23,6 @@ _TEMPLATES = Environment(
     auto_reload=False,
 )
 _TEMPLATES.filters.update({function.__name__: function for function in _format.FILTERS})
-_TEMPLATES.globals["died_at_crash_limit"] = died_at_crash_limit
 _NOT_PASSED_ON = dict.fromkeys(("outcome", "selected"))
 """The parameters that apply to one page, and not to its links."""
 _MARKUP_OR_CONTROLS = re.compile(

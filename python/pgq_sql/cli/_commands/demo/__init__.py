@@ -257,7 +257,7 @@ def _clean_up(console: Console, server: DemoServer, *, installed: bool, web: boo
     if installed:
         # The removal warns that it deletes jobs, but those are the demo's own.
         with collected_warnings():
-            _install.migrate(server.dsn, to=BASE, downgrade=True)
+            _install.migrate(server.dsn, to=BASE, downgrade=True, force=True)
         console.print("Removed the schema pgq_sql.")
     elif web:
         console.print("Dropped the demo's queues. Their finished jobs are kept for one hour.")
