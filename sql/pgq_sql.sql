@@ -266,8 +266,9 @@ set local pgq_install.added_functions = '{
 "_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_caller_has(text)",
 "_can_replay(jsonb)", "_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
 "_cancel_dependent(job,bigint)", "_cancel_if_queued(bigint)", "_cancel_locked(bigint[])",
-"_cancel_subtree(bigint,boolean)", "_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
-"_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])",
+"_cancel_older_holder(done_job)", "_cancel_subtree(bigint,boolean)",
+"_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
+"_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])", "_cancelled_with(bigint[])",
 "_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
 "_carry_crash_count(bigint,bigint)", "_cause_has_returned(bigint)", "_cause_kept_until(bigint)",
 "_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
@@ -290,6 +291,7 @@ set local pgq_install.added_functions = '{
 "_check_options(jsonb)", "_check_other_job_options(jsonb)", "_check_pattern(text)",
 "_check_period(text,interval)", "_check_queue_list(text[],integer[],boolean[])",
 "_check_queue_name(text)", "_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
+"_check_restored_job(bigint)",
 "_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
 "_check_schedule_owner(schedule_declaration,jsonb)", "_check_schedule_record(jsonb)",
@@ -298,7 +300,7 @@ set local pgq_install.added_functions = '{
 "_check_step_record(jsonb)", "_check_stranded_work(queue)", "_check_task_counts(jsonb)",
 "_check_times(text,interval,text)", "_check_topic(text)", "_checked_definition(jsonb)",
 "_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
-"_checked_request(job_request)", "_checked_schedule(schedule,jsonb)",
+"_checked_request(job_request)", "_checked_schedule(schedule,jsonb)", "_child_obstacle(bigint)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)",
 "_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)",
@@ -460,7 +462,7 @@ set local pgq_install.added_functions = '{
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
 "_known_options()", "_lane_has_side_rows(lane)", "_lane_heads(bigint,timestamp with time zone)",
 "_lane_id(bigint,integer)", "_lane_lock_key(bigint)", "_lane_sample_size()",
-"_lane_sweep_is_due(mark,timestamp with time zone)",
+"_lane_sweep_is_due(mark,timestamp with time zone)", "_last_attempt_error(bigint)",
 "_last_excess_start(timestamp with time zone[],bigint[],bigint)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)", "_last_sweep_at()", "_latest_failures(bigint,integer)",
@@ -702,15 +704,15 @@ set local pgq_install.added_functions = '{
 "_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
 "_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
 "_warn_of_follow_up_queue(text,text)", "_warn_of_missing_limits(bigint[])",
-"_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
-"_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
-"_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
-"_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
-"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
-"_write_limit_for(integer,bigint)", "_writes_until(bigint)", "_written_by_this_xact(xid)",
-"_yield_slot_to_children(bigint)", "_yields_external_ids(bigint,bigint[])",
-"ack(bigint,bigint,jsonb)", "ack_and_keep(bigint,bigint,interval,jsonb)",
-"ack_many(bigint[],bigint[],jsonb[])",
+"_warn_of_repeated_work(bigint[])", "_warn_of_suspended_jobs(bigint[])", "_was_claimed(bigint)",
+"_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
+"_with_parent_mark()", "_with_postponed_side_rows(bigint[])",
+"_within_lock_share(text,integer,integer)", "_without_causes(text)",
+"_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)", "_without_keys(jsonb,text[])",
+"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_write_limit_for(integer,bigint)",
+"_writes_until(bigint)", "_written_by_this_xact(xid)", "_yield_slot_to_children(bigint)",
+"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_group_limits(text,text,integer,integer,interval,text[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "apply_task_options(bigint[],bigint[],jsonb)",
@@ -1820,7 +1822,7 @@ comment on column retry_state.state is 'JSON value that the consumer has left fo
 --
 -- A separate table avoids another index on job, which would slow every enqueue and claim. It also
 -- stores outcomes, so a parent can read results from queues without history. The rows are deleted
--- when the waiting job ends permanently.
+-- when the waiting job ends permanently. A cancelled job keeps them while it is in history.
 --
 -- job.linked lets unlinked jobs skip this table. A deferred trigger sets that flag at commit,
 -- because an earlier update would block the heartbeats of a running job. A row lock would not
@@ -1834,6 +1836,9 @@ comment on column retry_state.state is 'JSON value that the consumer has left fo
 -- A job that `replace` or `debounce` adds beside a live job is its successor, and has that
 -- predecessor as a dependency (_is_predecessor_link). The link never gets an outcome, so the
 -- successor runs however its predecessor ends, and on_dead does not apply.
+--
+-- A child that one call cancels with its parent has the error _with_parent_mark. When the parent is
+-- restored, it is held until these children have returned too, whatever its on_dead is.
 --
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
@@ -4898,19 +4903,23 @@ begin
     '_begin_move()',
     '_caller_has(text)',
     '_cancel_if_queued(bigint)',
+    '_cancel_older_holder(done_job)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
+    '_cancelled_with(bigint[])',
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
     '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
     '_check_costs(bigint,jsonb[],boolean)',
     '_check_limit_record(jsonb)',
     '_check_period(text,interval)',
+    '_check_restored_job(bigint)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
     '_checked_definition(jsonb)',
     '_checked_schedule(schedule,jsonb)',
+    '_child_obstacle(bigint)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
@@ -4993,6 +5002,7 @@ begin
     '_keep_without_cause(bigint)',
     '_known_options()',
     '_lane_heads(bigint,timestamp with time zone)',
+    '_last_attempt_error(bigint)',
     '_last_excess_start(timestamp with time zone[],bigint[],bigint)',
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
@@ -5120,8 +5130,10 @@ begin
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_warn_of_missing_limits(bigint[])',
+    '_warn_of_suspended_jobs(bigint[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
+    '_with_parent_mark()',
     '_with_postponed_side_rows(bigint[])',
     '_without_ids(bigint[],bigint[])',
     '_without_key(jsonb,text)',
@@ -8036,6 +8048,17 @@ return 2;
 
 comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
 
+-- _with_parent_mark: returns the link.error of a child that one call has cancelled with its parent.
+--
+-- Notes:  Such a child returns with its parent, which is held until then; see table link.
+create or replace function _with_parent_mark()
+returns text
+language sql
+immutable
+return 'cancelled with its parent';
+
+comment on function _with_parent_mark is 'Private: returns the link.error of a child that one call has cancelled with its parent.';
+
 -- _may_be_suspect: returns whether a job with this last_error can be a suspect.
 --
 -- Notes:  This only saves the lookup. A handler can fail with the same text, so suspect decides.
@@ -8270,7 +8293,10 @@ begin
       then (v.whole).created_at end desc nulls last, (v.whole).created_at
     limit 1;
   end if;
-  select coalesce(jsonb_object_agg(e.key, e.value), '{}') into own
+  -- `applied` raises a retry_max_delay that is below the retry_delay.
+  select coalesce(jsonb_object_agg(e.key, case when e.key = 'retry_max_delay'
+    then coalesce(saved -> e.key, e.value) else e.value end), '{}')
+  into own
   from jsonb_each(applied) e
   where case e.key when 'keep_done' then letter -> 'options' ? e.key
     else coalesce(saved -> 'own' ? e.key, e.value not in ('null', inherited -> e.key)) end;
@@ -8417,7 +8443,7 @@ begin
   saved := _letter_settings(letter, origin);
   wanted := _job_settings(origin, saved.own);
   return case when wanted <> saved.applied then jsonb_set(letter, '{restore_data}',
-    jsonb_strip_nulls(letter -> 'restore_data' || wanted || jsonb_build_object(
+    jsonb_strip_nulls(letter -> 'restore_data' || wanted || saved.own || jsonb_build_object(
       'own', array(select jsonb_object_keys(saved.own - 'keep_done'))))) end;
 exception when data_exception or sqlstate 'JQ001' then
   return null;
@@ -11869,6 +11895,31 @@ as $$
 $$;
 
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
+
+-- _last_attempt_error: returns the error of a job's last failed attempt, or null.
+--
+-- Notes:  _apply_on_dead overwrites last_error. When the job continues, it gets this value back,
+--         because the failure of a prerequisite would otherwise be listed as a failed attempt.
+create or replace function _last_attempt_error(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select e.error from job_error e
+    where e.job_id = _last_attempt_error.job_id
+    order by e.number desc
+    limit 1);
+end
+$$;
+
+comment on function _last_attempt_error is 'Private: returns the error of a job''s last failed attempt, or null.';
 
 -- _last_sweep_at: returns when the last sweep was started or reserved, or null if none was.
 create or replace function _last_sweep_at()
@@ -16060,6 +16111,29 @@ $$;
 
 comment on function _cancelled_for is 'Private: returns the jobs that on_dead has cancelled while they waited directly for one of the given jobs, in id order.';
 
+-- _cancelled_with: returns the children that were cancelled with the given jobs and have not
+-- returned, in id order.
+create or replace function _cancelled_with(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select l.on_id
+    from unnest(ids) u (id), lateral (
+      select x.on_id from link x where x.job_id = u.id and x.error = _with_parent_mark() offset 0) l
+    order by l.on_id);
+end
+$$;
+
+comment on function _cancelled_with is 'Private: returns the children that were cancelled with the given jobs and have not returned, in id order.';
+
 -- _cause_has_returned: returns whether a child or dependency of a job that on_dead has cancelled
 -- was redriven or restored since.
 --
@@ -16126,6 +16200,32 @@ end
 $$;
 
 comment on function _cause_kept_until is 'Private: returns until when the failures that cancel a job can be undone by a redrive, or null if none of them can.';
+
+-- _child_obstacle: returns why a child that was cancelled with its parent cannot return with it, or
+-- null. The result is `gone`, `queue dropped` or `duplicate`.
+create or replace function _child_obstacle(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+begin
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now();
+  if not found then
+    return 'gone';
+  end if;
+  return coalesce(_restore_obstacle(ended, array[ended.parent_id]),
+    case when _is_key_held(ended.queue_id, ended.dedup_key) then 'duplicate' end);
+end
+$$;
+
+comment on function _child_obstacle is 'Private: returns why a child that was cancelled with its parent cannot return with it, or null. The result is `gone`, `queue dropped` or `duplicate`.';
 
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
@@ -16252,6 +16352,12 @@ as $$
 begin
   return (
     select case
+      when l.error = _with_parent_mark() then format('job %s was cancelled with its parent, and %s',
+        failed_id, case _child_obstacle(failed_id)
+          when 'gone' then 'is not in history'
+          when 'queue dropped' then 'its queue was dropped'
+          when 'duplicate' then 'another job has its dedup key or external id'
+          else 'has not returned yet' end)
       when l.outcome = 'cancelled' then coalesce(l.error, format('job %s was cancelled', failed_id))
       else concat_ws(': ', format('job %s died', failed_id),
         coalesce(l.error, (select d.reason from dead_job d where d.id = failed_id)))
@@ -16638,6 +16744,9 @@ $$;
 comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
 -- _linked_parent: returns the id of the job that has a link to this child, or null.
+--
+-- Notes:  A parent that a call has cancelled keeps its links only for its own restore. It counts as
+--         ended, so that no part of its tree runs without it.
 create or replace function _linked_parent(child_id bigint)
 returns bigint
 language plpgsql
@@ -16648,8 +16757,22 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+#variable_conflict use_variable
+declare
+  parent_id constant bigint := (
+    select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
 begin
-  return (select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
+  -- Most calls end here, and so take no lock on history.
+  if parent_id is null
+    or exists (select from job j where j.id = parent_id)
+    or exists (select from dead_job d where d.id = parent_id)
+    or exists (
+      select from link l
+      where l.on_id = parent_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+  then
+    return parent_id;
+  end if;
+  return (select d.id from done_job d where d.id = parent_id and d.restore_data ? 'cause' limit 1);
 end
 $$;
 
@@ -16853,7 +16976,10 @@ begin
     update link l
     set outcome = _record_link_outcome.outcome,
       result = results[width_bucket(l.on_id, (select ids))],
-      error = left(errors[width_bucket(l.on_id, (select ids))], 8192)
+      error = case
+        when _record_link_outcome.outcome = 'cancelled' and l.child
+          and l.job_id = ids[width_bucket(l.job_id, (select ids))] then _with_parent_mark()
+        else left(errors[width_bucket(l.on_id, (select ids))], 8192) end
     where l.on_id = any (ids)
       and l.on_id > 0
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never
@@ -16959,9 +17085,12 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   root bigint := parent_id;
 begin
-  if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
+  if exists (select from _stored_job(parent_id, clock) s where s.state <> 'cancelled')
+    or _linked_parent(ids[1]) is null
+  then
     return false;
   end if;
   update link l
@@ -17115,7 +17244,8 @@ comment on function _require_live_jobs is 'Private: checks that all the jobs are
 -- Raises: JQ003 if the parent of a job has ended.
 -- Notes:  A dependent that was held because one of these jobs died waits for it again. If
 --         restore_job has held it and it has another failed prerequisite, it stays held, because a
---         claim would cancel it again.
+--         claim would cancel it again. So does a parent until all the children that were cancelled
+--         with it have returned.
 create or replace function _restore_links(ids bigint[])
 returns void
 language plpgsql
@@ -17132,14 +17262,16 @@ declare
   children bigint[];
 begin
   delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  -- The empty error shows _cancel_older_holder that the dependency has failed and returned.
   update link l
-  set outcome = null, error = null
+  set outcome = null, error = case when l.outcome is not null then '' end
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;
   update job j
   set waits_for = coalesce((
     select l.on_id from link l
     where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
-      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+      and (l.error = _with_parent_mark()
+        or coalesce(j.on_dead in ('cancel', 'declared'), not l.child))
     limit 1), j.waits_for)
   where j.id = any (array(
     select x.id
@@ -17147,7 +17279,6 @@ begin
     where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
       and x.waits_for = any (ids)
       and _is_parked(x.turn) is not true
-      and x.on_dead is distinct from 'hold'
     for no key update skip locked));
   perform _unpark_dependents(ids);
   for parent, children in
@@ -17171,7 +17302,7 @@ $$;
 comment on function _restore_links is 'Private: reconnects redriven jobs to their parents, dependents and prerequisites.';
 
 -- _restore_obstacle: returns why a cancelled job cannot return to its queue, as an outcome of
--- change_jobs, or null. The dead jobs in `redriven` count as live.
+-- change_jobs, or null. The jobs in `redriven` count as live.
 --
 -- Notes:  It does not examine the dedup key.
 create or replace function _restore_obstacle(ended done_job, redriven bigint[])
@@ -17188,16 +17319,16 @@ begin
   return case
     when not exists (select from queue q where q.id = ended.queue_id and q.current)
       then 'queue dropped'
-    when ended.parent_id is not null and _linked_parent(ended.id) is null
-      or ended.parent_id <> all (redriven)
-        and exists (select from dead_job p where p.id = ended.parent_id)
+    when ended.parent_id is not null and ended.parent_id <> all (redriven)
+      and (_linked_parent(ended.id) is null
+        or exists (select from dead_job p where p.id = ended.parent_id))
       then 'parent ended'
     when _is_superseded(ended.id) then 'duplicate'
   end;
 end
 $$;
 
-comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The dead jobs in `redriven` count as live.';
+comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The jobs in `redriven` count as live.';
 
 -- _set_deferred_link_flags: sets the result of _pending_link_flags for this transaction.
 create or replace function _set_deferred_link_flags(ids bigint[])
@@ -17249,8 +17380,7 @@ comment on function _subtree_ids is 'Private: returns the jobs and all their liv
 --
 -- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE SKIP LOCKED.
 -- Raises: the warning 01JQ1 if a descendant is live, or if another transaction may be redriving it.
--- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done. A job that a
---         caller has cancelled has none.
+-- Notes:  It reads the links of the whole tree.
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -17389,6 +17519,8 @@ begin
           and _is_predecessor_link(l.child, l.result)) end,
       turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
+      last_error = case when j.on_dead = 'hold' and not _is_parked(j.turn)
+        then _last_attempt_error(j.id) else j.last_error end,
       waits_for = null,
       children = null
     where j.id = any (ids);
@@ -17507,7 +17639,7 @@ declare
       select w.id
       from (select x.id from waiting x limit 100) w,
         lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
-      where d.restore_data ? 'resubmitted'
+      where d.restore_data ?& '{resubmitted,cause}'
       limit 1
     ) superseded
     limit 10);
@@ -19446,6 +19578,7 @@ comment on function _apply_on_dead is 'Private: cancels or holds jobs with a fai
 -- Locks:  as _clean_up_jobs.
 -- Notes:  Nobody asked for this cancellation, so history keeps the job as long as a redrive can
 --         undo its cause, and at least for its keep_done. Its links stay as long as its history.
+--         For _cancel_older_holder, failed_id is the job that takes the dedup key.
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
 returns void
 language plpgsql
@@ -19458,7 +19591,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  cause constant text := _failure_of(dependent.id, failed_id);
+  cause constant text := coalesce(
+    _failure_of(dependent.id, failed_id), format('job %s has taken its dedup key', failed_id));
   ended done_job;
 begin
   delete from job j where j.id = dependent.id;
@@ -19511,6 +19645,54 @@ end
 $$;
 
 comment on function _cancel_if_queued is 'Private: applies _cancel_superseded to a job that has just gained a successor, if the job has no lease. It repeats this for the predecessor of each job that it cancels.';
+
+-- _cancel_older_holder: cancels the job that holds the dedup key of a returning job, if it has a
+-- lower id and has returned too. Returns cancelled, locked, or duplicate if the holder stays.
+--
+-- Locks:  as _reserve_key; the holder's row (SKIP LOCKED); as _cancel_dependent.
+-- Notes:  The later request wins, whichever batch restores it. The holder ends as if it had stayed
+--         cancelled, so its redriven children still run. A running holder counts as locked.
+--         A replacement keeps the id of an older job, but has a later enqueued_at.
+create or replace function _cancel_older_holder(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  holder_id constant bigint := _reserve_key(ended.queue_id, ended.dedup_key, true, false);
+  holder job;
+begin
+  if holder_id is null then
+    return 'cancelled';
+  elsif not exists (
+    select from job j
+    where j.id = holder_id and j.id < ended.id and j.enqueued_at <= ended.enqueued_at
+      -- `debounce` keeps enqueued_at, but replaces the links. A restored job has a dependency that
+      -- has returned, or a child that is older than the returning job or that a run has added.
+      and exists (
+        select from link l
+        where l.job_id = holder_id and case when l.child then l.on_id < ended.id or j.token > 0
+          else l.error is not null end
+        offset 0))
+  then
+    return 'duplicate';
+  end if;
+  select * into holder from job j where j.id = holder_id and j.lease_until is null
+  for update skip locked;
+  if not found then
+    return 'locked';
+  end if;
+  perform _cancel_dependent(holder, ended.id);
+  return 'cancelled';
+end
+$$;
+
+comment on function _cancel_older_holder is 'Private: cancels the job that holds the dedup key of a returning job, if it has a lower id and has returned too. Returns cancelled, locked, or duplicate if the holder stays.';
 
 -- _cancel_superseded: cancels those of the jobs that have a successor, and returns their ids in
 -- ascending order. Each job is in its queue, or its last attempt has ended without an ack.
@@ -19630,7 +19812,7 @@ begin
         then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
       from unnest(items) e);
   end if;
-  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
+  -- linked_ids has only jobs that cannot return, because a redrive or restore needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
   end if;
@@ -19967,10 +20149,9 @@ begin
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
-      -- A dead letter that can be restored keeps its links.
+      -- A job that can be restored keeps its links.
       array_agg(e.id) filter (where (e.linked or e.id = any (pending))
-        and (outcome = 'cancelled' and e.keep_done is not null and _is_dead_letter(e.payload))
-          is not true),
+        and (outcome = 'acked' or e.keep_done is null)),
       array_agg(e.id order by e.id),
       array_agg(results[width_bucket(e.id, ids)] order by e.id)
     into items, linked_ids, ended_ids, ended_results
@@ -20081,8 +20262,9 @@ comment on function _forward_steps is 'Private: passes the steps, waits and sign
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
 --         retry_state, for which it can wait for a sweep; its failed links FOR SHARE.
 -- Raises: as _restore_links.
--- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
---         them again, and is held while one is failed. Any other job that had some is suspended.
+-- Notes:  The job waits for its prerequisites again. It is held while one is failed, or while a
+--         child that was cancelled with it has not returned. Before release 0014, a call that
+--         cancelled a job deleted its links, so such a job is suspended instead.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -20094,7 +20276,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  suspended boolean := ended.restore_data ? 'had_prerequisites';
+  suspended boolean;
   has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
@@ -20106,16 +20288,23 @@ begin
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
   delete from retry_state s where s.job_id = ended.id;
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
   -- A job that was cancelled under release 0001 has no restore_data, even after an import.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
   -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
   perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
-  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
-  if has_links and ended.restore_data ? 'cause' then
-    suspended := restored.waits_for is not null;
+  -- The children return in id order, so the last one releases the job.
+  restored.waits_for := coalesce(
+    (select l.on_id from link l
+     where l.job_id = ended.id and l.error = _with_parent_mark()
+     order by l.job_id, -l.on_id limit 1),
+    _failed_dependency(restored.id, restored.on_dead));
+  suspended := restored.waits_for is not null
+    or not has_links and ended.restore_data ? 'had_prerequisites';
+  if ended.restore_data ? 'cause' then
+    restored.last_error := _last_attempt_error(ended.id);
   end if;
   if suspended then
     restored.resume_at := restored.run_at;
@@ -20222,7 +20411,7 @@ begin
       'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
       'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
       'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
-      'retry_max_delay', _max_retry_delay(j.retry_delay, j.retry_max_delay, origin),
+      'retry_max_delay', coalesce(j.retry_max_delay, _max_retry_delay(j.retry_delay, null, origin)),
       'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
   || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
     'keep_done',
@@ -20529,10 +20718,11 @@ $$;
 comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
 -- _review_cancelled_job: restores a job that on_dead has cancelled if its failed children and
--- dependencies have all returned, and ends its retention if no redrive can restore it.
+-- dependencies have all returned, and ends its retention if no redrive can restore it. It also
+-- restores a child that was cancelled with its parent, if that parent is live.
 --
 -- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
---         _restore_cancelled_job and _delete_side_rows.
+--         _restore_cancelled_job, _cancel_older_holder and _delete_side_rows.
 -- Notes:  Returns `restored`, `locked`, the obstacle to a restore, `unchanged`, or `shortened` for
 --         a retention. Returns null if the job is not cancelled any more.
 create or replace function _review_cancelled_job(job_id bigint)
@@ -20548,25 +20738,30 @@ as $$
 #variable_conflict use_variable
 declare
   clock constant timestamptz := _now();
+  with_parent constant boolean := exists (
+    select from link l, lateral (select from job j where j.id = l.job_id offset 0) p
+    where l.on_id = job_id and l.on_id > 0 and l.error = _with_parent_mark());
   ended done_job;
   has_returned boolean;
   restorable_until timestamptz;
   outcome text;
 begin
   select * into ended from done_job d
-  where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+  where d.id = job_id and d.keep_until > clock and (with_parent or d.restore_data ? 'cause')
   for update skip locked;
   if not found then
     return (
       select 'locked' from done_job d
-      where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+      where d.id = job_id and d.keep_until > clock and (with_parent or d.restore_data ? 'cause')
       limit 1);
   end if;
 
-  has_returned := _cause_has_returned(job_id);
+  has_returned := with_parent or _cause_has_returned(job_id);
   -- With a failed prerequisite, the job would hold its dedup key and might never run. The lock on
   -- its row makes the last of several concurrent redrives see the others.
-  if has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null then
+  if with_parent
+    or has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null
+  then
     -- The lock keeps the parent from ending after the test for obstacles.
     perform from job j where j.id = ended.parent_id for key share skip locked;
     if not found and exists (select from job j where j.id = ended.parent_id) then
@@ -20583,8 +20778,16 @@ begin
       return 'locked';
     end if;
     outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome = 'duplicate' and not with_parent and not _is_superseded(job_id) then
+      outcome := _cancel_older_holder(ended);
+      if outcome = 'cancelled' then
+        outcome := _restore_cancelled_job(ended);
+      end if;
+    end if;
     if outcome in ('restored', 'suspended') then
       return 'restored';
+    elsif outcome = 'locked' or with_parent then
+      return outcome;
     end if;
   end if;
 
@@ -20615,10 +20818,11 @@ begin
 end
 $$;
 
-comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it.';
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it. It also restores a child that was cancelled with its parent, if that parent is live.';
 
 -- _review_cancelled_jobs: calls _review_cancelled_job for these jobs, and then for those that were
--- cancelled because of a job that it has changed. It makes up to n calls, and defers the others.
+-- cancelled with or because of a job that it has changed. It makes up to n calls, and defers the
+-- others.
 --
 -- Locks:  as _review_cancelled_job and _defer_reviews.
 -- Notes:  A job with several prerequisites can have several rows. Locked jobs are deferred too.
@@ -20627,34 +20831,51 @@ returns table (job_id bigint, outcome text)
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   changed bigint[];
+  restored bigint[];
   deferred bigint[] := '{}'::bigint[];
 begin
   while ids <> '{}' loop
     changed := '{}'::bigint[];
+    restored := '{}'::bigint[];
     deferred := deferred || ids[n + 1:];
-    foreach job_id in array ids[1:n] loop
+    -- Of several jobs with one dedup key, the latest goes first, so that no other has to yield it.
+    foreach job_id in array array(
+      select u.id
+      from unnest(ids[1:n]) with ordinality u (id, place)
+      left join lateral (
+        select x.queue_id, x.dedup_key from done_job x where x.id = u.id limit 1) d on true
+      order by case when d.dedup_key is null then 1
+        else row_number() over (partition by d.queue_id, d.dedup_key order by u.id desc) end,
+        u.place)
+    loop
       n := n - 1;
       outcome := _review_cancelled_job(job_id);
       if outcome = 'locked' then
         deferred := deferred || job_id;
       elsif outcome is not null then
         changed := changed || case when outcome <> 'unchanged' then array[job_id] end;
+        restored := restored || case when outcome = 'restored' then array[job_id] end;
         return next;
       end if;
     end loop;
-    ids := _cancelled_for(changed);
+    ids := _cancelled_with(restored) || _cancelled_for(changed);
   end loop;
   perform _defer_reviews(deferred);
 end
 $$;
 
-comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled because of a job that it has changed. It makes up to n calls, and defers the others.';
+comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled with or because of a job that it has changed. It makes up to n calls, and defers the others.';
 
 -- _review_dependents: restores or deletes the jobs that on_dead has cancelled because of jobs that
--- the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.
+-- the caller has just redriven, restored or deleted, and restores the descendants that were
+-- cancelled with them. Returns the rows of _review_cancelled_jobs.
 --
 -- Locks:  as _review_cancelled_jobs.
 -- Notes:  It handles one batch, plus one job for each given job. Maintenance handles the others.
@@ -20666,11 +20887,21 @@ set search_path from current
 as $$
 begin
   return query
-  select * from _review_cancelled_jobs(_cancelled_for(ids), _unpark_batch() + cardinality(ids));
+  with reviewed as materialized (
+    select * from _review_cancelled_jobs(
+      _cancelled_with(ids) || _cancelled_for(ids), _unpark_batch() + cardinality(ids))
+  )
+  -- A job that was restored can have lost its dedup key to a later one.
+  select r.job_id,
+    case when r.outcome = 'restored' and _job_state(r.job_id) = 'gone' then 'duplicate'
+      else r.outcome end
+  from reviewed r
+  -- The count makes all reviews precede the first test.
+  where (select count(*) from reviewed) > 0;
 end
 $$;
 
-comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.';
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted, and restores the descendants that were cancelled with them. Returns the rows of _review_cancelled_jobs.';
 
 -- _review_next_dependents: reviews as many dependents of a deleted job as one maintenance task
 -- allows, beginning at first_id, and defers the others. Returns the number of links read.
@@ -30304,6 +30535,7 @@ declare
   origin queue;
   saved record;
   had record;
+  own jsonb := '{}'::jsonb;
   matching queue;
   dead dead_job;
   detail text;
@@ -30337,9 +30569,7 @@ begin
     ) v
     where _job_settings(v, had.own) = had.applied
     limit 1;
-    -- An own value is stored even if it equals the queue's.
-    matching := jsonb_populate_record(matching, (
-      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+    own := had.own;
   end if;
   if matching.id is not null then
     origin := matching;
@@ -30350,6 +30580,9 @@ begin
     order by q.expires_in is null desc, q.version desc
     limit 1;
   end if;
+  -- An own value is stored even if it equals the queue's.
+  origin := jsonb_populate_record(origin, (
+    select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(own) k));
   dead.id := _replayed_id(letter_id);
   -- A higher epoch is that of another installation, from which the dead letter was imported.
   dead.token := case
@@ -30376,7 +30609,8 @@ begin
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
   dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
-    _max_retry_delay(dead.retry_delay, null, origin));
+    case when not own ? 'retry_max_delay'
+      then _max_retry_delay(dead.retry_delay, null, origin) end);
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception
@@ -30678,6 +30912,10 @@ declare
     from _review_dependents(ids) r
     -- A new tree does the work of a superseded job.
     where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+      -- _check_restored_job reports the descendants.
+      and not exists (
+        select from link l
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark())
     order by 1);
 begin
   if obstacles <> '{}' then
@@ -31029,6 +31267,8 @@ The call is atomic.
 The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
 wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
 the result. The call warns of those that cannot return, for example because their dedup key is held.
+Of two that have one dedup key, the one with the higher id gets it, also in a later call. The other
+stays cancelled or is cancelled again. If it is running, maintenance waits for the attempt to end.
 
 A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
 another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
@@ -33027,10 +33267,26 @@ begin
     cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
     -- Without on_dead, only a failed dependency cancels a job, as in _failed_dependency.
     where coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+  ), cancelled as (
+    select w.id from down w where w.id <> all (job_ids) limit _unpark_batch()
   )
   select g.id, case when g.keep_done is null then 'deleted' else 'kept' end from given g
   union all
-  (select w.id, 'dependent' from down w where w.id <> all (job_ids) limit _unpark_batch())
+  select w.id, 'dependent' from cancelled w
+  union all
+  (
+    select distinct l.job_id, 'runs'
+    from (select g.id from given g union all table cancelled) p
+    cross join lateral (
+      select x.job_id, x.child from link x
+      where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+      offset 0
+    ) l
+    cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
+    where coalesce(j.on_dead = 'run', l.child)
+      and l.job_id <> all (job_ids) and l.job_id not in (table cancelled)
+    limit _unpark_batch()
+  )
   order by 1;
 end
 $$;
@@ -33040,7 +33296,9 @@ Returns what would become of live jobs and their dependents if the jobs were can
 
 Each given job that is live has the outcome `kept` if it could be restored during its `keep_done`,
 or else `deleted`. Up to 1,000 other jobs have the outcome `dependent`: `on_dead` would cancel them,
-because they wait for a given job, directly or through each other. The rows are in id order.
+because they wait for a given job, directly or through each other. Up to 1,000 have the outcome
+`runs`: they wait for one of all these jobs, and `on_dead` lets them run without it. The rows are in
+id order.
 
 Arguments:
   job_ids: The jobs to cancel.
@@ -37602,6 +37860,60 @@ $$;
 
 comment on function _change_queued_batch is 'Private: promotes, reschedules, suspends or resumes those of the given jobs that still match a filter. Only reschedule uses run_at.';
 
+-- _check_restored_job: returns why a job that the caller has just restored does not run by itself,
+-- or null. If a deeper descendant cannot return, it first holds the job.
+--
+-- Locks:  the job's row, which the caller has inserted.
+-- Notes:  It reads only the descendants that have returned. A child without an obstacle is left to
+--         maintenance, so it is no reason. The job is held on the child that leads to the missing
+--         descendant, and so continues when that child ends.
+create or replace function _check_restored_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held record;
+begin
+  for held in
+    with recursive tree (id, branch) as (
+      select job_id, null::bigint
+      union
+      select l.on_id, coalesce(t.branch, l.on_id)
+      from tree t, lateral (
+        select x.on_id from link x where x.job_id = t.id and x.child and x.outcome is null offset 0
+      ) l
+    )
+    select t.id, t.branch, j.waits_for, l.error = _with_parent_mark() as for_child
+    from tree t
+    cross join lateral (
+      select x.run_at, x.turn, x.waits_for from job x where x.id = t.id offset 0
+    ) j
+    left join lateral (
+      select x.error from link x where x.job_id = t.id and -x.on_id = -j.waits_for offset 0
+    ) l on true
+    where j.run_at = 'infinity' and _is_parked(j.turn) is not true
+  loop
+    continue when case when held.for_child then _child_obstacle(held.waits_for) is null
+      else held.branch is not null end;
+    update job j set turn = _turn_queued(), waits_for = held.branch
+    where j.id = job_id and _is_parked(j.turn) and held.branch is not null;
+    return format('job %s: %s', job_id, case when held.waits_for is null
+      then 'a release before 0014 cancelled it, and did not keep its children and dependencies'
+      else split_part(_failure_of(held.id, held.waits_for), e'\n', 1) end);
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _check_restored_job is 'Private: returns why a job that the caller has just restored does not run by itself, or null. If a deeper descendant cannot return, it first holds the job.';
+
 -- _declined_locks: returns how many calls _try_lock_jobs has declined in this transaction.
 create or replace function _declined_locks()
 returns integer
@@ -37948,10 +38260,11 @@ $$;
 comment on function _redrive_with_dependents is 'Private: redrives or replays a batch as _change_dead_batch does, and restores the jobs that on_dead has cancelled because of its jobs.';
 
 -- _restore_batch: restores those of the given cancelled jobs that still match a filter, and then
--- the jobs that on_dead has cancelled because of them.
+-- the jobs that were cancelled with or because of them.
 --
 -- Locks:  the history rows, and their live parents FOR KEY SHARE, each in id order; as
 --         _restore_cancelled_job and _review_dependents. None in a dry run.
+-- Raises: as _warn_of_suspended_jobs.
 -- Notes:  A parent is older than its children, so in id order it returns before them.
 create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
 returns table (job_id bigint, outcome text)
@@ -37968,6 +38281,8 @@ declare
   candidate record;
   ended done_job;
   restored bigint[] := '{}'::bigint[];
+  roots bigint[] := '{}'::bigint[];
+  descendants bigint[];
 begin
   if not dry_run then
     parents := array(
@@ -37987,7 +38302,7 @@ begin
     ended := candidate.ended;
     job_id := ended.id;
     outcome := _restore_obstacle(ended, '{}');
-    -- A parent that a call has cancelled has lost its links. It gets them back once it is live.
+    -- In a dry run, the parent is still cancelled. A release before 0014 also deleted its links.
     if outcome = 'parent ended' and (ended.parent_id = any (restored)
       or exists (select from job j where j.id = ended.parent_id))
     then
@@ -38000,26 +38315,40 @@ begin
       outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
     end if;
     if outcome = 'restored' then
+      roots := roots || case when (ended.parent_id = any (restored)) is not true
+        then array[ended.id] end;
       restored := array_append(restored, ended.id);
     end if;
     return next;
   end loop;
 
   if dry_run then
+    descendants := array(
+      with recursive down (id) as (
+        select unnest(restored)
+        union
+        select c.id
+        from down p, unnest(_cancelled_with(array[p.id])) c (id)
+        where c.id <> all (ids) and _child_obstacle(c.id) is null
+      )
+      select w.id from down w where w.id <> all (ids) limit _unpark_batch());
     return query
+    select unnest(descendants), 'dependent restored'
+    union
     select p.job_id, 'dependent restored'
-    from _preview_dependents(restored) p
+    from _preview_dependents(restored || descendants) p
     where p.outcome = 'restored' and p.job_id <> all (ids);
   else
     return query
     select r.job_id, 'dependent restored'
     from _review_dependents(restored) r
     where r.outcome = 'restored' and r.job_id <> all (ids);
+    perform _warn_of_suspended_jobs(roots);
   end if;
 end
 $$;
 
-comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that on_dead has cancelled because of them.';
+comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that were cancelled with or because of them.';
 
 -- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
 --
@@ -38148,6 +38477,33 @@ end
 $$;
 
 comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
+
+-- _warn_of_suspended_jobs: warns of the restored jobs that do not run by themselves, and returns
+-- whether there are any.
+--
+-- Locks:  as _check_restored_job.
+-- Raises: the warning 01JQ1.
+create or replace function _warn_of_suspended_jobs(ids bigint[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  reasons constant text[] :=
+    array_remove(array(select _check_restored_job(u.id) from unnest(ids) u (id)), null);
+begin
+  if reasons <> '{}' then
+    raise warning 'a restored job is suspended'
+      using errcode = '01JQ1',
+        detail = array_to_string(reasons[1:10], '; '),
+        hint = 'Restore or redrive the jobs that it needs, or resume it to run without them.';
+  end if;
+  return reasons <> '{}';
+end
+$$;
+
+comment on function _warn_of_suspended_jobs is 'Private: warns of the restored jobs that do not run by themselves, and returns whether there are any.';
 
 -- begin_action: records the key of an operator's request, or returns the outcome of an earlier one.
 --
@@ -38937,7 +39293,8 @@ $comment$;
 -- restore_job: moves a cancelled job from history back to its queue.
 --
 -- Locks:  the history row; as _restore_cancelled_job and _restore_dependents.
--- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
+-- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended;
+--         as _warn_of_suspended_jobs.
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -38951,7 +39308,6 @@ set jit = off
 as $$
 declare
   ended done_job;
-  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
@@ -38960,11 +39316,11 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  outcome := _restore_cancelled_job(ended);
-  if outcome <> 'duplicate' then
-    perform _restore_dependents(array[job_id]);
+  if _restore_cancelled_job(ended) = 'duplicate' then
+    return 'duplicate';
   end if;
-  return outcome;
+  perform _restore_dependents(array[job_id]);
+  return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end
 $$;
 
@@ -38973,17 +39329,22 @@ Returns a cancelled job from `done_jobs` to its queue.
 
 A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
-The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
-dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
-and does not wait for them.
+The job has the same id, settings and dedup key, and no attempts used. It waits for its children and
+dependencies again. The descendants that the same call cancelled return with it, and so do the jobs
+that `on_dead` has cancelled because of them. The call restores about 1,000 jobs, and maintenance
+restores the others. Until its children are back, a parent has the state `suspended`.
 
-The jobs that `on_dead` has cancelled because of this one are restored too, as in `redrive`.
+Returns `restored` if the job will run by itself. Otherwise it returns `suspended`, and a warning
+says why:
+
+* A descendant cannot return, or a prerequisite has failed and `on_dead` is not `run`. The job
+  continues when that job is restored or redriven. After `resume`, a job runs without it.
+* A release before 0014 cancelled the job and kept no links. Restore its children, and `resume` it
+  when its dependencies are done.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
-joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
-tree, restore the parent, then its children, and then resume the parent.
+joins the end of its queue and group. Its parent and held dependents wait for it again. If it was
+cancelled while it ran, that handler may still be running.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
@@ -39031,6 +39392,8 @@ begin
       resume_at = case when j.turn is not null then j.resume_at end,
       turn = case when j.turn is not null then _turn_unparked() end,
       on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
+      last_error = case when j.on_dead = 'hold' and j.waits_for is not null
+        then _last_attempt_error(j.id) else j.last_error end,
       waits_for = null,
       awaited = j.turn is not null or j.awaited
     where j.id = resume.job_id
@@ -39519,15 +39882,23 @@ begin
   for edge in
     -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
     -- on_id to match the index link_of.
-    select l.on_id, l.child, l.outcome
+    select l.on_id, l.child, l.outcome, l.error
     from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
     union all
     (
-      select l.on_id, l.child, l.outcome
+      select l.on_id, l.child, l.outcome, l.error
       from link l where l.job_id = _explain_links.job_id order by -l.on_id limit 1001
     )
   loop
     scanned := scanned + 1;
+    -- A restored parent is held for this child, whatever its on_dead and its other children do.
+    if edge.on_id = waits_for and edge.error = _with_parent_mark() then
+      return query select 'failed dependency',
+        'this job is held until it is resumed or its child is restored: '
+          || _failure_of(job_id, waits_for),
+        waits_for, null::timestamptz;
+      return;
+    end if;
     -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
     -- link of an acked dependency has no outcome either, so look for the job.
     if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
@@ -39978,7 +40349,7 @@ comment on function job_links is $comment$
 Returns the links of the tree and the dependencies around a job, nearest first.
 
 In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
-A link is kept until its `job_id` is done or removed, or a call cancels it.
+A link is kept until its `job_id` is done or is no longer stored.
 
 Arguments:
   job_id: The id of the job.
@@ -41476,6 +41847,10 @@ begin
     ), new_shard);
   end if;
   perform _delete_side_rows(unfinished || finished);
+  -- A cancelled job that stays could otherwise be restored and run before its moved prerequisite.
+  update link l set outcome = 'cancelled', error = format('job %s was moved', l.on_id)
+  where l.on_id = any (unfinished) and l.on_id > 0 and l.outcome is null
+    and _queue_of_job(l.job_id) is null;
   delete from job_external_id x where x.queue_id = any (queue_ids);
   perform _record_discarded_jobs(unfinished || finished);
 
@@ -41740,7 +42115,11 @@ begin
     from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
     where _is_letter_link(l.child, l.outcome)
   )
-  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit'
+      -- Only a cancelled job can have such a link. Without an outcome, it would count as met.
+      || case when l.outcome is null and _queue_of_job(l.on_id) <> all (queue_ids)
+        then jsonb_build_object('outcome', 'cancelled', 'error', 'a prerequisite was not exported')
+        else '{}' end)
     || _json_field('result', l.result))::text
   from waiting w
   cross join lateral (select * from link k where k.job_id = w.id offset 0) l

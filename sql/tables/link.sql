@@ -2,7 +2,7 @@
 --
 -- A separate table avoids another index on job, which would slow every enqueue and claim. It also
 -- stores outcomes, so a parent can read results from queues without history. The rows are deleted
--- when the waiting job ends permanently.
+-- when the waiting job ends permanently. A cancelled job keeps them while it is in history.
 --
 -- job.linked lets unlinked jobs skip this table. A deferred trigger sets that flag at commit,
 -- because an earlier update would block the heartbeats of a running job. A row lock would not
@@ -16,6 +16,9 @@
 -- A job that `replace` or `debounce` adds beside a live job is its successor, and has that
 -- predecessor as a dependency (_is_predecessor_link). The link never gets an outcome, so the
 -- successor runs however its predecessor ends, and on_dead does not apply.
+--
+-- A child that one call cancels with its parent has the error _with_parent_mark. When the parent is
+-- restored, it is held until these children have returned too, whatever its on_dead is.
 --
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads

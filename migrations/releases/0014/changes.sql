@@ -897,6 +897,101 @@ $$;
 
 comment on function _caller_has is 'Private: returns whether the calling role has a capability, or the owner''s privileges.';
 
+create or replace function _cancel_dependent(dependent job, failed_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cause constant text := coalesce(
+    _failure_of(dependent.id, failed_id), format('job %s has taken its dedup key', failed_id));
+  ended done_job;
+begin
+  delete from job j where j.id = dependent.id;
+  perform _clean_up_jobs('cancelled',
+    array[_cleanup_item(
+      dependent.id, dependent.lane_id, dependent.dedup_key, dependent.group_key,
+      dependent.awaited)],
+    null, array[dependent.id], errors => array[cause]);
+  select * into ended from _history_row(dependent, 'cancelled', null, clock);
+  ended.keep_until := greatest(ended.keep_until, coalesce(
+    clock + _own_keep_dead(dependent.id, dependent.redrives),
+    _cause_kept_until(dependent.id),
+    clock + _keep_without_cause(ended.queue_id)));
+  ended.restore_data := ended.restore_data
+    || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
+  insert into done_job values (ended.*);
+end
+$$;
+
+create or replace function _cancel_older_holder(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  holder_id constant bigint := _reserve_key(ended.queue_id, ended.dedup_key, true, false);
+  holder job;
+begin
+  if holder_id is null then
+    return 'cancelled';
+  elsif not exists (
+    select from job j
+    where j.id = holder_id and j.id < ended.id and j.enqueued_at <= ended.enqueued_at
+      -- `debounce` keeps enqueued_at, but replaces the links. A restored job has a dependency that
+      -- has returned, or a child that is older than the returning job or that a run has added.
+      and exists (
+        select from link l
+        where l.job_id = holder_id and case when l.child then l.on_id < ended.id or j.token > 0
+          else l.error is not null end
+        offset 0))
+  then
+    return 'duplicate';
+  end if;
+  select * into holder from job j where j.id = holder_id and j.lease_until is null
+  for update skip locked;
+  if not found then
+    return 'locked';
+  end if;
+  perform _cancel_dependent(holder, ended.id);
+  return 'cancelled';
+end
+$$;
+
+comment on function _cancel_older_holder is 'Private: cancels the job that holds the dedup key of a returning job, if it has a lower id and has returned too. Returns cancelled, locked, or duplicate if the holder stays.';
+
+create or replace function _cancelled_with(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select l.on_id
+    from unnest(ids) u (id), lateral (
+      select x.on_id from link x where x.job_id = u.id and x.error = _with_parent_mark() offset 0) l
+    order by l.on_id);
+end
+$$;
+
+comment on function _cancelled_with is 'Private: returns the children that were cancelled with the given jobs and have not returned, in id order.';
+
 create or replace function _charge_limits(
   queue_id bigint,
   limits text[],
@@ -1376,6 +1471,53 @@ begin
 end
 $$;
 
+create or replace function _check_restored_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held record;
+begin
+  for held in
+    with recursive tree (id, branch) as (
+      select job_id, null::bigint
+      union
+      select l.on_id, coalesce(t.branch, l.on_id)
+      from tree t, lateral (
+        select x.on_id from link x where x.job_id = t.id and x.child and x.outcome is null offset 0
+      ) l
+    )
+    select t.id, t.branch, j.waits_for, l.error = _with_parent_mark() as for_child
+    from tree t
+    cross join lateral (
+      select x.run_at, x.turn, x.waits_for from job x where x.id = t.id offset 0
+    ) j
+    left join lateral (
+      select x.error from link x where x.job_id = t.id and -x.on_id = -j.waits_for offset 0
+    ) l on true
+    where j.run_at = 'infinity' and _is_parked(j.turn) is not true
+  loop
+    continue when case when held.for_child then _child_obstacle(held.waits_for) is null
+      else held.branch is not null end;
+    update job j set turn = _turn_queued(), waits_for = held.branch
+    where j.id = job_id and _is_parked(j.turn) and held.branch is not null;
+    return format('job %s: %s', job_id, case when held.waits_for is null
+      then 'a release before 0014 cancelled it, and did not keep its children and dependencies'
+      else split_part(_failure_of(held.id, held.waits_for), e'\n', 1) end);
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _check_restored_job is 'Private: returns why a job that the caller has just restored does not run by itself, or null. If a deeper descendant cannot return, it first holds the job.';
+
 create or replace function _checked_definition(
   definition jsonb,
   out given schedule,
@@ -1477,6 +1619,30 @@ end
 $$;
 
 comment on function _checked_schedule is 'Private: validates the arguments of schedule, and returns them as they are stored.';
+
+create or replace function _child_obstacle(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+begin
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now();
+  if not found then
+    return 'gone';
+  end if;
+  return coalesce(_restore_obstacle(ended, array[ended.parent_id]),
+    case when _is_key_held(ended.queue_id, ended.dedup_key) then 'duplicate' end);
+end
+$$;
+
+comment on function _child_obstacle is 'Private: returns why a child that was cancelled with its parent cannot return with it, or null. The result is `gone`, `queue dropped` or `duplicate`.';
 
 create or replace function _choose_batch(
   target queue,
@@ -1810,6 +1976,48 @@ $$;
 
 comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running, rate_limit and the queue''s named limits allow.';
 
+create or replace function _clean_up_jobs(
+  outcome text,
+  items loose_end[],
+  linked_ids bigint[],
+  ids bigint[],
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  predecessors bigint[];
+begin
+  -- A job that ends without an ack may still have waited for its predecessor.
+  if outcome <> 'acked' and items is not null then
+    predecessors := array(
+      select case when e.dedup_key is not null
+        then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
+      from unnest(items) e);
+  end if;
+  -- linked_ids has only jobs that cannot return, because a redrive or restore needs the links.
+  if linked_ids is not null then
+    perform _delete_links(linked_ids);
+  end if;
+  -- This can wait for a producer, so it comes before any dedup row is locked.
+  if ids is not null then
+    perform _record_link_outcome(ids, outcome, results, errors);
+  end if;
+  if items is not null then
+    if num_nonnulls(variadic predecessors) > 0 then
+      perform _pass_to_predecessor(items[p.i], p.id, outcome = 'cancelled')
+      from unnest(predecessors) with ordinality p (id, i)
+      where p.id is not null;
+    end if;
+    perform _release_keys_and_slots(items, outcome = 'cancelled');
+  end if;
+end
+$$;
+
 create or replace function _copy_errors(old_id bigint, new_id bigint)
 returns void
 language plpgsql
@@ -2126,6 +2334,10 @@ begin
     ), new_shard);
   end if;
   perform _delete_side_rows(unfinished || finished);
+  -- A cancelled job that stays could otherwise be restored and run before its moved prerequisite.
+  update link l set outcome = 'cancelled', error = format('job %s was moved', l.on_id)
+  where l.on_id = any (unfinished) and l.on_id > 0 and l.outcome is null
+    and _queue_of_job(l.job_id) is null;
   delete from job_external_id x where x.queue_id = any (queue_ids);
   perform _record_discarded_jobs(unfinished || finished);
 
@@ -3190,6 +3402,77 @@ $$;
 
 comment on function _explain_limits is 'Private: returns which of max_running and rate_limit a queue has reached.';
 
+create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  edge record;
+  failed_id bigint;
+  scanned integer := 0;
+begin
+  for edge in
+    -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
+    -- on_id to match the index link_of.
+    select l.on_id, l.child, l.outcome, l.error
+    from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
+    union all
+    (
+      select l.on_id, l.child, l.outcome, l.error
+      from link l where l.job_id = _explain_links.job_id order by -l.on_id limit 1001
+    )
+  loop
+    scanned := scanned + 1;
+    -- A restored parent is held for this child, whatever its on_dead and its other children do.
+    if edge.on_id = waits_for and edge.error = _with_parent_mark() then
+      return query select 'failed dependency',
+        'this job is held until it is resumed or its child is restored: '
+          || _failure_of(job_id, waits_for),
+        waits_for, null::timestamptz;
+      return;
+    end if;
+    -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
+    -- link of an acked dependency has no outcome either, so look for the job.
+    if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
+      return query select case when edge.child then 'children' else 'dependency' end,
+        format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
+      return;
+    elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
+      -- The failure matters unless on_dead is run, which null means for a child.
+      failed_id := coalesce(failed_id, edge.on_id);
+    end if;
+  end loop;
+  if failed_id is not null then
+    return query select 'failed dependency',
+      format('job %s did not succeed, so %s (%s)', failed_id,
+        case
+          -- A job that is already held has the failed prerequisite in waits_for.
+          when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
+            then 'a claim will cancel this job'
+          -- Mention a redrive only if the failed job is still stored or has a dead letter.
+          when exists (select from _stored_job(failed_id, _now())) or exists (
+            select from link l
+            where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+            then 'this job is held until it is resumed or that job is redriven'
+          else 'this job is held until it is resumed'
+        end,
+        split_part(_failure_of(job_id, failed_id), e'\n', 1)),
+      failed_id, null::timestamptz;
+  elsif scanned > 1000 then
+    -- The links that were not read may include an unmet prerequisite.
+    return query select 'unchecked',
+      'a claim must check the job''s children and dependencies, of which there are 1000 or more',
+      null::bigint, null::timestamptz;
+  end if;
+end
+$$;
+
 create or replace function _explain_named_limits(queue_id bigint, job_id bigint, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -3507,7 +3790,11 @@ begin
     from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
     where _is_letter_link(l.child, l.outcome)
   )
-  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit'
+      -- Only a cancelled job can have such a link. Without an outcome, it would count as met.
+      || case when l.outcome is null and _queue_of_job(l.on_id) <> all (queue_ids)
+        then jsonb_build_object('outcome', 'cancelled', 'error', 'a prerequisite was not exported')
+        else '{}' end)
     || _json_field('result', l.result))::text
   from waiting w
   cross join lateral (select * from link k where k.job_id = w.id offset 0) l
@@ -3593,6 +3880,112 @@ end
 $$;
 
 comment on function _export_schedules is 'Private: returns the schedules of queues, with their options and definitions.';
+
+create or replace function _failure_of(job_id bigint, failed_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select case
+      when l.error = _with_parent_mark() then format('job %s was cancelled with its parent, and %s',
+        failed_id, case _child_obstacle(failed_id)
+          when 'gone' then 'is not in history'
+          when 'queue dropped' then 'its queue was dropped'
+          when 'duplicate' then 'another job has its dedup key or external id'
+          else 'has not returned yet' end)
+      when l.outcome = 'cancelled' then coalesce(l.error, format('job %s was cancelled', failed_id))
+      else concat_ws(': ', format('job %s died', failed_id),
+        coalesce(l.error, (select d.reason from dead_job d where d.id = failed_id)))
+    end
+    from link l
+    where l.job_id = _failure_of.job_id and -l.on_id = -failed_id);
+end
+$$;
+
+create or replace function _finish_jobs(
+  ended job[],
+  outcome text,
+  ids bigint[] default null,
+  results jsonb[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  items loose_end[];
+  linked boolean;
+  keeps_history boolean;
+  pending bigint[];
+  linked_ids bigint[];
+  ended_ids bigint[];
+  ended_results jsonb[];
+begin
+  -- Find out which stages the jobs need.
+  select
+    array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
+      filter (where e.dedup_key is not null or e.awaited),
+    bool_or(num_nonnulls(e.linked, e.parent_id) > 0),
+    bool_or(e.keep_done is not null)
+  into items, linked, keeps_history
+  from unnest(ended) e;
+
+  -- Collect the outcomes for parents and dependents. A cancellation is always recorded, because an
+  -- uncommitted producer may depend on the job without having flagged it yet.
+  if linked or outcome = 'cancelled' or _has_pending_link_flags() then
+    pending := _pending_link_flags();
+    -- An acked job with new children does not end. It runs again after them.
+    if outcome = 'acked'
+      and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
+    then
+      ended := _requeue_parents(ended);
+    end if;
+    -- The items are collected again, without the requeued parents.
+    select
+      array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
+        filter (where e.dedup_key is not null or e.awaited),
+      -- A job that can be restored keeps its links.
+      array_agg(e.id) filter (where (e.linked or e.id = any (pending))
+        and (outcome = 'acked' or e.keep_done is null)),
+      array_agg(e.id order by e.id),
+      array_agg(results[width_bucket(e.id, ids)] order by e.id)
+    into items, linked_ids, ended_ids, ended_results
+    from unnest(ended) e;
+  end if;
+
+  -- Update the links, and release the dedup keys and group slots.
+  if num_nonnulls(items, ended_ids) > 0 then
+    perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
+  end if;
+
+  -- Write the history.
+  if not keeps_history then
+    return;
+  end if;
+  if outcome = 'cancelled' then
+    -- A restored job must not stay scheduled until the deadline of a wait.
+    ended := _undo_wait_times(ended, clock);
+  end if;
+  insert into done_job
+  select h.*
+  from unnest(ended) e
+  cross join _history_row(e, _finish_jobs.outcome, results[width_bucket(e.id, ids)], clock) h
+  where e.keep_done is not null;
+end
+$$;
 
 create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
 returns bigint
@@ -4823,6 +5216,62 @@ begin
 end
 $$;
 
+create or replace function _insert_restored_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  suspended boolean;
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
+  restored job := _job_of_done(ended);
+  settings queue;
+begin
+  select * into settings from queue q where q.version = ended.settings;
+  -- A job stored or exported by release 0003 can have the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
+  delete from retry_state s where s.job_id = ended.id;
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
+  -- A job that was cancelled under release 0001 has no restore_data, even after an import.
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
+  perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
+  -- The children return in id order, so the last one releases the job.
+  restored.waits_for := coalesce(
+    (select l.on_id from link l
+     where l.job_id = ended.id and l.error = _with_parent_mark()
+     order by l.job_id, -l.on_id limit 1),
+    _failed_dependency(restored.id, restored.on_dead));
+  suspended := restored.waits_for is not null
+    or not has_links and ended.restore_data ? 'had_prerequisites';
+  if ended.restore_data ? 'cause' then
+    restored.last_error := _last_attempt_error(ended.id);
+  end if;
+  if suspended then
+    restored.resume_at := restored.run_at;
+    restored.run_at := 'infinity';
+  end if;
+  insert into job overriding system value values (restored.*);
+  if has_links or ended.parent_id is not null
+    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
+  then
+    perform _restore_links(array[ended.id]);
+  end if;
+  perform _notify_if_idle(ended.queue_id);
+  return case when suspended then 'suspended' else 'restored' end;
+end
+$$;
+
 create or replace function _interface()
 returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
@@ -5377,6 +5826,27 @@ $$;
 
 comment on function _lane_heads is 'Private: returns the lanes of a queue in claim order, each with its watermarks. Each priority has a lane, and the highest comes first.';
 
+create or replace function _last_attempt_error(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select e.error from job_error e
+    where e.job_id = _last_attempt_error.job_id
+    order by e.number desc
+    limit 1);
+end
+$$;
+
+comment on function _last_attempt_error is 'Private: returns the error of a job''s last failed attempt, or null.';
+
 create or replace function _last_excess_start(times timestamptz[], counts bigint[], allowed bigint)
 returns setof timestamptz
 language sql
@@ -5578,6 +6048,106 @@ end
 $$;
 
 comment on function _lease_in_rounds is 'Private: claims up to n jobs from a queue with groups or limits. `has_side_rows` means that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose locks the caller holds, or null. The other arguments are as in _run_claim.';
+
+create or replace function _letter_payload(j job, reason text, error text, dead_at timestamptz)
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  due constant timestamptz := coalesce(j.resume_at, j.run_at);
+  origin queue;
+begin
+  select * into origin from queue q where q.version = j.settings;
+  return jsonb_build_object(
+    'schema', 'pgq_sql.dead-letter.v1',
+    'queue', origin.name,
+    'job_id', j.id,
+    'attempt', j.attempt,
+    'payload', j.payload,
+    'headers', j.headers,
+    'group_key', j.group_key,
+    'reason', reason,
+    'error', error,
+    'dead_at', dead_at,
+    'restore_data', jsonb_strip_nulls(jsonb_build_object(
+      'priority', _priority_of(j.lane_id),
+      'enqueued_at', j.enqueued_at,
+      'run_at', case when reason = 'parent died' and j.attempt = 0 and due > dead_at
+        then _due_before_wait(j.id, due) end,
+      'token', j.token,
+      'redrives', j.redrives,
+      'on_dead', j.on_dead,
+      'own', array_remove(array[
+        case when j.expires_in is not null then 'expires_in' end,
+        case when j.max_attempts is not null then 'max_attempts' end,
+        case when j.visibility_timeout is not null then 'visibility_timeout' end,
+        case when j.retry_backoff is not null then 'retry_backoff' end,
+        case when j.retry_factor is not null then 'retry_factor' end,
+        case when j.retry_delay is not null then 'retry_delay' end,
+        case when j.retry_max_delay is not null then 'retry_max_delay' end,
+        case when j.retry_jitter is not null then 'retry_jitter' end], null),
+      'keep_done', j.keep_done,
+      'expires_in', coalesce(j.expires_in, origin.expires_in),
+      'max_attempts', coalesce(j.max_attempts, origin.max_attempts),
+      'visibility_timeout', coalesce(j.visibility_timeout, origin.visibility_timeout),
+      'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
+      'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
+      'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
+      'retry_max_delay', coalesce(j.retry_max_delay, _max_retry_delay(j.retry_delay, null, origin)),
+      'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
+  || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
+    'keep_done',
+      case when j.keep_done is distinct from origin.keep_done then coalesce(j.keep_done, '0') end,
+    'keep_dead', _own_keep_dead(j.id, j.redrives),
+    'on_failure', _failure_hook(j.id, j.redrives),
+    'max_run_time', (
+      select l.max_run_time from run_limit l where l.job_id = j.id and l.token = 0))), '{}')));
+end
+$$;
+
+create or replace function _letter_settings(
+  letter jsonb,
+  origin queue,
+  out applied jsonb,
+  out own jsonb
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  saved constant jsonb := letter -> 'restore_data';
+  inherited jsonb;
+begin
+  applied := _job_settings(origin, '{"keep_done": null, "expires_in": null}' || saved);
+  if not saved ? 'own' then
+    select _job_settings(v.whole, jsonb_build_object('retry_delay', applied -> 'retry_delay'))
+      || jsonb_build_object('retry_delay', (v.whole).retry_delay)
+    into inherited
+    from (select q as whole from queue q where q.id = origin.id offset 0) v
+    order by case when (v.whole).created_at <= (saved ->> 'enqueued_at')::timestamptz
+      then (v.whole).created_at end desc nulls last, (v.whole).created_at
+    limit 1;
+  end if;
+  -- `applied` raises a retry_max_delay that is below the retry_delay.
+  select coalesce(jsonb_object_agg(e.key, case when e.key = 'retry_max_delay'
+    then coalesce(saved -> e.key, e.value) else e.value end), '{}')
+  into own
+  from jsonb_each(applied) e
+  where case e.key when 'keep_done' then letter -> 'options' ? e.key
+    else coalesce(saved -> 'own' ? e.key, e.value not in ('null', inherited -> e.key)) end;
+end
+$$;
 
 create or replace function _limit_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -5816,6 +6386,35 @@ end
 $$;
 
 comment on function _limits_of_queues is 'Private: returns the sorted names of the named limits that any of the queues uses.';
+
+create or replace function _linked_parent(child_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  parent_id constant bigint := (
+    select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
+begin
+  -- Most calls end here, and so take no lock on history.
+  if parent_id is null
+    or exists (select from job j where j.id = parent_id)
+    or exists (select from dead_job d where d.id = parent_id)
+    or exists (
+      select from link l
+      where l.on_id = parent_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+  then
+    return parent_id;
+  end if;
+  return (select d.id from done_job d where d.id = parent_id and d.restore_data ? 'cause' limit 1);
+end
+$$;
 
 create or replace function _lock_for_move(queue_ids bigint[])
 returns table (job_id bigint, digest bigint)
@@ -6688,19 +7287,23 @@ begin
     '_begin_move()',
     '_caller_has(text)',
     '_cancel_if_queued(bigint)',
+    '_cancel_older_holder(done_job)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
+    '_cancelled_with(bigint[])',
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
     '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
     '_check_costs(bigint,jsonb[],boolean)',
     '_check_limit_record(jsonb)',
     '_check_period(text,interval)',
+    '_check_restored_job(bigint)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
     '_checked_definition(jsonb)',
     '_checked_schedule(schedule,jsonb)',
+    '_child_obstacle(bigint)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
@@ -6783,6 +7386,7 @@ begin
     '_keep_without_cause(bigint)',
     '_known_options()',
     '_lane_heads(bigint,timestamp with time zone)',
+    '_last_attempt_error(bigint)',
     '_last_excess_start(timestamp with time zone[],bigint[],bigint)',
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
@@ -6910,8 +7514,10 @@ begin
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_warn_of_missing_limits(bigint[])',
+    '_warn_of_suspended_jobs(bigint[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
+    '_with_parent_mark()',
     '_with_postponed_side_rows(bigint[])',
     '_without_ids(bigint[],bigint[])',
     '_without_key(jsonb,text)',
@@ -7482,6 +8088,111 @@ $$;
 
 comment on function _rate_limited_until is 'Private: returns one row with the time from which a queue''s rate_limit allows a start. It is null or in the past if it allows one now.';
 
+create or replace function _read_dead_letter(letter_id bigint)
+returns dead_job
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  letter constant jsonb := (select j.payload from job j where j.id = letter_id);
+  origin queue;
+  saved record;
+  had record;
+  own jsonb := '{}'::jsonb;
+  matching queue;
+  dead dead_job;
+  detail text;
+  hint text;
+begin
+  origin := _find_queue(letter ->> 'queue');
+  if letter ? 'options' then
+    origin := _apply_job_options(origin, letter -> 'options');
+  end if;
+  select * into saved
+  from jsonb_to_record(letter -> 'restore_data') r (
+    priority integer, enqueued_at timestamptz, run_at timestamptz, token bigint, redrives integer,
+    on_dead text, keep_done interval, expires_in interval, max_attempts integer,
+    visibility_timeout interval, retry_backoff text, retry_factor double precision,
+    retry_delay interval, retry_max_delay interval, retry_jitter numrange);
+  dead.payload := letter -> 'payload';
+  dead.headers := nullif(letter -> 'headers', 'null');
+  dead.priority := coalesce(saved.priority, 0);
+  perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_time(saved.run_at, null);
+  perform _check_run_options(
+    saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
+    saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
+  perform _check_choice('on_dead', nullif(saved.on_dead, 'declared'), '{run,cancel,hold}');
+
+  if letter ? 'restore_data' then
+    had := _letter_settings(letter, origin);
+    select v.* into matching
+    from (
+      select * from queue q where q.id = origin.id order by q.current desc, q.version desc offset 0
+    ) v
+    where _job_settings(v, had.own) = had.applied
+    limit 1;
+    own := had.own;
+  end if;
+  if matching.id is not null then
+    origin := matching;
+  elsif letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
+    -- A job has no value of its own for "never", so it needs a version without an expiry.
+    select q.* into origin
+    from (select * from queue v where v.id = origin.id offset 0) q
+    order by q.expires_in is null desc, q.version desc
+    limit 1;
+  end if;
+  -- An own value is stored even if it equals the queue's.
+  origin := jsonb_populate_record(origin, (
+    select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(own) k));
+  dead.id := _replayed_id(letter_id);
+  -- A higher epoch is that of another installation, from which the dead letter was imported.
+  dead.token := case
+    when dead.id is not null and saved.token >> 32 <= coalesce(pg_sequence_last_value('epoch'), 0)
+    then _set_started(saved.token, false) else 0 end;
+  dead.queue_id := origin.id;
+  dead.settings := origin.version;
+  dead.group_key := coalesce(
+    letter ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
+  dead.error := left(letter ->> 'error', 8192);
+  dead.enqueued_at := coalesce(saved.enqueued_at, _now());
+  dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.run_at := greatest(saved.run_at, _now());
+  dead.reason := case when saved.run_at is null then 'failed' else 'parent died' end;
+  dead.on_dead := saved.on_dead;
+  dead.keep_done := case when letter ? 'restore_data'
+    then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
+    else origin.keep_done end;
+  dead.expires_in := nullif(_fixed_interval(saved.expires_in), origin.expires_in);
+  dead.max_attempts := nullif(saved.max_attempts, origin.max_attempts);
+  dead.visibility_timeout :=
+    nullif(_fixed_interval(saved.visibility_timeout), origin.visibility_timeout);
+  dead.retry_backoff := nullif(saved.retry_backoff, origin.retry_backoff);
+  dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
+  dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
+  dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
+    case when not own ? 'retry_max_delay'
+      then _max_retry_delay(dead.retry_delay, null, origin) end);
+  dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
+  return dead;
+exception
+  when invalid_parameter_value or sqlstate 'JQ000' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
+  when data_exception then
+    raise exception 'restore_data has an invalid value'
+      using errcode = '22023', detail = format('letter %s', letter_id);
+end
+$$;
+
 create or replace function _ready_in_lane(
   target queue,
   lane bigint,
@@ -7552,6 +8263,31 @@ as $$
 $$;
 
 comment on function _recent_starts is 'Private: returns the buckets of a sliding window that still count at `clock`.';
+
+create or replace function _reconfigured_letter(letter jsonb)
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  origin queue;
+  saved record;
+  wanted jsonb;
+begin
+  if jsonb_typeof(letter -> 'restore_data') is distinct from 'object' then
+    return null;
+  end if;
+  origin := _find_queue(letter ->> 'queue');
+  saved := _letter_settings(letter, origin);
+  wanted := _job_settings(origin, saved.own);
+  return case when wanted <> saved.applied then jsonb_set(letter, '{restore_data}',
+    jsonb_strip_nulls(letter -> 'restore_data' || wanted || saved.own || jsonb_build_object(
+      'own', array(select jsonb_object_keys(saved.own - 'keep_done'))))) end;
+exception when data_exception or sqlstate 'JQ001' then
+  return null;
+end
+$$;
 
 create or replace function _record_crashes(job_ids bigint[])
 returns void
@@ -7646,6 +8382,75 @@ begin
       where a.attrelid = 'schedule'::regclass and a.attnum > 0 and not a.attisdropped
         and a.attname not in ('times', 'changed_at', 'tick_at', 'due_at', 'last_error')
     ) || 'options'::text;
+  end if;
+end
+$$;
+
+create or replace function _record_link_outcome(
+  ids bigint[],
+  outcome text,
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  any_affected boolean;
+begin
+  with recorded as (
+    update link l
+    set outcome = _record_link_outcome.outcome,
+      result = results[width_bucket(l.on_id, (select ids))],
+      error = case
+        when _record_link_outcome.outcome = 'cancelled' and l.child
+          and l.job_id = ids[width_bucket(l.job_id, (select ids))] then _with_parent_mark()
+        else left(errors[width_bucket(l.on_id, (select ids))], 8192) end
+    where l.on_id = any (ids)
+      and l.on_id > 0
+      -- For a dependency that has ended, a missing outcome means success. An ack therefore never
+      -- waits for a producer that is replacing a dependent.
+      and (l.child or _record_link_outcome.outcome <> 'acked')
+      and not _is_predecessor_link(l.child, l.result)
+    returning l.job_id
+  ), dependents as (
+    select n.job_id from recorded n
+    union all
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
+  )
+  select true into any_affected
+  from dependents w
+  cross join lateral (
+    select from job j
+    where j.id = w.job_id
+      -- A dependent that is parked on some other job is left alone.
+      and (j.waits_for = ids[width_bucket(j.waits_for, (select ids))]
+        or j.run_at < 'infinity' and j.lease_until is null)
+    offset 0
+  ) j
+  limit 1;
+  if any_affected then
+    perform _unpark_dependents(ids);
+  end if;
+
+  -- A producer that this transaction cannot see may depend on a failed job. The failure is then
+  -- also recorded in a tombstone, which _flag_linked reads when that producer commits. At READ
+  -- COMMITTED, a free link lock shows that there is no such producer.
+  if _record_link_outcome.outcome <> 'acked'
+    and not (_is_read_committed()
+      and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
+  then
+    insert into link (job_id, on_id, child, outcome, error)
+    select _tombstone(), u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    from unnest(ids) with ordinality u (id, idx)
+    on conflict do nothing;
   end if;
 end
 $$;
@@ -8041,6 +8846,41 @@ begin
 end
 $$;
 
+create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  root bigint := parent_id;
+begin
+  if exists (select from _stored_job(parent_id, clock) s where s.state <> 'cancelled')
+    or _linked_parent(ids[1]) is null
+  then
+    return false;
+  end if;
+  update link l
+  set outcome = null, error = null
+  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  if not found then
+    return false;
+  end if;
+  -- A parent is older than its children, which also ends the loop for a damaged import.
+  while _linked_parent(root) < root loop
+    root := _linked_parent(root);
+  end loop;
+  update job j set tree_id = root where j.id = any (ids);
+  return true;
+end
+$$;
+
 create or replace function _relation_classes()
 returns table (name text, class text, flushed boolean)
 language sql
@@ -8433,7 +9273,360 @@ $$;
 
 comment on function _resolve_schedule is 'Private: gives a declared schedule the definition of its live workers. Without any, it makes the schedule dormant if its service runs.';
 
+create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parents bigint[];
+  candidate record;
+  ended done_job;
+  restored bigint[] := '{}'::bigint[];
+  roots bigint[] := '{}'::bigint[];
+  descendants bigint[];
+begin
+  if not dry_run then
+    parents := array(
+      select d.parent_id from done_job d where d.id = any (ids) order by d.id for update);
+    -- The lock keeps a parent from ending after the test below.
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
+  ids := _still_matching(filter, ids);
+
+  for candidate in
+    select d as ended, d.dedup_key is not null
+      and row_number() over (partition by d.queue_id, d.dedup_key order by d.id) > 1 as repeats_key
+    from done_job d
+    where d.id = any (ids)
+    order by d.id
+  loop
+    ended := candidate.ended;
+    job_id := ended.id;
+    outcome := _restore_obstacle(ended, '{}');
+    -- In a dry run, the parent is still cancelled. A release before 0014 also deleted its links.
+    if outcome = 'parent ended' and (ended.parent_id = any (restored)
+      or exists (select from job j where j.id = ended.parent_id))
+    then
+      outcome := case when _is_superseded(ended.id) then 'duplicate' end;
+    end if;
+    if outcome is null and dry_run then
+      outcome := case when candidate.repeats_key or _is_key_held(ended.queue_id, ended.dedup_key)
+        then 'duplicate' else 'restored' end;
+    elsif outcome is null then
+      outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
+    end if;
+    if outcome = 'restored' then
+      roots := roots || case when (ended.parent_id = any (restored)) is not true
+        then array[ended.id] end;
+      restored := array_append(restored, ended.id);
+    end if;
+    return next;
+  end loop;
+
+  if dry_run then
+    descendants := array(
+      with recursive down (id) as (
+        select unnest(restored)
+        union
+        select c.id
+        from down p, unnest(_cancelled_with(array[p.id])) c (id)
+        where c.id <> all (ids) and _child_obstacle(c.id) is null
+      )
+      select w.id from down w where w.id <> all (ids) limit _unpark_batch());
+    return query
+    select unnest(descendants), 'dependent restored'
+    union
+    select p.job_id, 'dependent restored'
+    from _preview_dependents(restored || descendants) p
+    where p.outcome = 'restored' and p.job_id <> all (ids);
+  else
+    return query
+    select r.job_id, 'dependent restored'
+    from _review_dependents(restored) r
+    where r.outcome = 'restored' and r.job_id <> all (ids);
+    perform _warn_of_suspended_jobs(roots);
+  end if;
+end
+$$;
+
+comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that were cancelled with or because of them.';
+
+create or replace function _restore_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  obstacles constant text[] := array(
+    select distinct format('job %s: %s', r.job_id, r.outcome)
+    from _review_dependents(ids) r
+    -- A new tree does the work of a superseded job.
+    where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+      -- _check_restored_job reports the descendants.
+      and not exists (
+        select from link l
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark())
+    order by 1);
+begin
+  if obstacles <> '{}' then
+    raise warning 'cannot restore every job that on_dead has cancelled'
+      using errcode = '01JQ1', detail = array_to_string(obstacles[1:10], ', ');
+  end if;
+end
+$$;
+
+create or replace function _restore_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent bigint;
+  children bigint[];
+begin
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  -- The empty error shows _cancel_older_holder that the dependency has failed and returned.
+  update link l
+  set outcome = null, error = case when l.outcome is not null then '' end
+  where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  update job j
+  set waits_for = coalesce((
+    select l.on_id from link l
+    where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
+      and (l.error = _with_parent_mark()
+        or coalesce(j.on_dead in ('cancel', 'declared'), not l.child))
+    limit 1), j.waits_for)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
+      and x.waits_for = any (ids)
+      and _is_parked(x.turn) is not true
+    for no key update skip locked));
+  perform _unpark_dependents(ids);
+  for parent, children in
+    select j.parent_id, array_agg(j.id order by j.id)
+    from job j
+    where j.id = any (ids) and j.parent_id is not null
+    group by j.parent_id
+    order by j.parent_id
+  loop
+    continue when _rejoin_absent_parent(children, parent);
+    delete from link l
+    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    perform _attach_children(children, parent);
+  end loop;
+  perform _flag_linked(ids);
+  perform _park_dependents(array(
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
+end
+$$;
+
+create or replace function _restore_obstacle(ended done_job, redriven bigint[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case
+    when not exists (select from queue q where q.id = ended.queue_id and q.current)
+      then 'queue dropped'
+    when ended.parent_id is not null and ended.parent_id <> all (redriven)
+      and (_linked_parent(ended.id) is null
+        or exists (select from dead_job p where p.id = ended.parent_id))
+      then 'parent ended'
+    when _is_superseded(ended.id) then 'duplicate'
+  end;
+end
+$$;
+
+comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The jobs in `redriven` count as live.';
+
 comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is its retry_max_delay in seconds.';
+
+create or replace function _review_cancelled_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  with_parent constant boolean := exists (
+    select from link l, lateral (select from job j where j.id = l.job_id offset 0) p
+    where l.on_id = job_id and l.on_id > 0 and l.error = _with_parent_mark());
+  ended done_job;
+  has_returned boolean;
+  restorable_until timestamptz;
+  outcome text;
+begin
+  select * into ended from done_job d
+  where d.id = job_id and d.keep_until > clock and (with_parent or d.restore_data ? 'cause')
+  for update skip locked;
+  if not found then
+    return (
+      select 'locked' from done_job d
+      where d.id = job_id and d.keep_until > clock and (with_parent or d.restore_data ? 'cause')
+      limit 1);
+  end if;
+
+  has_returned := with_parent or _cause_has_returned(job_id);
+  -- With a failed prerequisite, the job would hold its dedup key and might never run. The lock on
+  -- its row makes the last of several concurrent redrives see the others.
+  if with_parent
+    or has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null
+  then
+    -- The lock keeps the parent from ending after the test for obstacles.
+    perform from job j where j.id = ended.parent_id for key share skip locked;
+    if not found and exists (select from job j where j.id = ended.parent_id) then
+      return 'locked';
+    end if;
+    -- Two redrives of different prerequisites would deadlock if they waited for these links.
+    if exists (
+      select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+      except
+      select * from (
+        select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+        for share skip locked) x)
+    then
+      return 'locked';
+    end if;
+    outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome = 'duplicate' and not with_parent and not _is_superseded(job_id) then
+      outcome := _cancel_older_holder(ended);
+      if outcome = 'cancelled' then
+        outcome := _restore_cancelled_job(ended);
+      end if;
+    end if;
+    if outcome in ('restored', 'suspended') then
+      return 'restored';
+    elsif outcome = 'locked' or with_parent then
+      return outcome;
+    end if;
+  end if;
+
+  if ended.keep_until <> _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  restorable_until := greatest(
+    _cause_kept_until(job_id),
+    -- Whatever has prevented the restore may pass, and the job can then be restored by hand.
+    case when has_returned then clock + _keep_without_cause(ended.queue_id) end);
+  if restorable_until = _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  elsif restorable_until is null then
+    -- Like a job that a caller has cancelled, it must now yield its external ids to a new job.
+    ended.restore_data := ended.restore_data - 'cause';
+  end if;
+  ended.keep_until := greatest(
+    ended.done_at + (ended.restore_data ->> 'keep_done')::interval, restorable_until);
+  -- An update would move the row to another partition, which fails a caller that waits for it.
+  perform _delete_done_job(job_id);
+  if ended.keep_until > clock then
+    insert into done_job values (ended.*);
+  else
+    perform _delete_side_rows(array[job_id]);
+    perform _record_discarded_jobs(array[job_id]);
+  end if;
+  return coalesce(outcome, 'shortened');
+end
+$$;
+
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it. It also restores a child that was cancelled with its parent, if that parent is live.';
+
+create or replace function _review_cancelled_jobs(ids bigint[], n integer)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  changed bigint[];
+  restored bigint[];
+  deferred bigint[] := '{}'::bigint[];
+begin
+  while ids <> '{}' loop
+    changed := '{}'::bigint[];
+    restored := '{}'::bigint[];
+    deferred := deferred || ids[n + 1:];
+    -- Of several jobs with one dedup key, the latest goes first, so that no other has to yield it.
+    foreach job_id in array array(
+      select u.id
+      from unnest(ids[1:n]) with ordinality u (id, place)
+      left join lateral (
+        select x.queue_id, x.dedup_key from done_job x where x.id = u.id limit 1) d on true
+      order by case when d.dedup_key is null then 1
+        else row_number() over (partition by d.queue_id, d.dedup_key order by u.id desc) end,
+        u.place)
+    loop
+      n := n - 1;
+      outcome := _review_cancelled_job(job_id);
+      if outcome = 'locked' then
+        deferred := deferred || job_id;
+      elsif outcome is not null then
+        changed := changed || case when outcome <> 'unchanged' then array[job_id] end;
+        restored := restored || case when outcome = 'restored' then array[job_id] end;
+        return next;
+      end if;
+    end loop;
+    ids := _cancelled_with(restored) || _cancelled_for(changed);
+  end loop;
+  perform _defer_reviews(deferred);
+end
+$$;
+
+comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled with or because of a job that it has changed. It makes up to n calls, and defers the others.';
+
+create or replace function _review_dependents(ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return query
+  with reviewed as materialized (
+    select * from _review_cancelled_jobs(
+      _cancelled_with(ids) || _cancelled_for(ids), _unpark_batch() + cardinality(ids))
+  )
+  -- A job that was restored can have lost its dedup key to a later one.
+  select r.job_id,
+    case when r.outcome = 'restored' and _job_state(r.job_id) = 'gone' then 'duplicate'
+      else r.outcome end
+  from reviewed r
+  -- The count makes all reviews precede the first test.
+  where (select count(*) from reviewed) > 0;
+end
+$$;
+
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted, and restores the descendants that were cancelled with them. Returns the rows of _review_cancelled_jobs.';
 
 create or replace function _rotate_groups(
   target queue,
@@ -10514,6 +11707,72 @@ begin
 end
 $$;
 
+create or replace function _unpark_waiting_jobs(waiting bigint[], ended bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select j.id
+    from job j
+    where j.id = any (waiting) and j.waits_for = any (ended)
+    order by j.id
+    limit n
+    for no key update skip locked);
+  stamp timestamptz;
+  deferred_queues bigint[];
+  not_deferred bigint[] := waiting;
+begin
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      -- A successor keeps its position, so that its wait does not change the order of its group.
+      resume_at = case when j.dedup_key is not null and j.group_key is not null then (
+        select j.resume_at from link l
+        where l.job_id = j.id and -l.on_id = -j.waits_for
+          and _is_predecessor_link(l.child, l.result)) end,
+      turn = _turn_unparked(),
+      awaited = j.awaited or j.group_key is not null,
+      last_error = case when j.on_dead = 'hold' and not _is_parked(j.turn)
+        then _last_attempt_error(j.id) else j.last_error end,
+      waits_for = null,
+      children = null
+    where j.id = any (ids);
+  end if;
+  if cardinality(ids) < cardinality(waiting) then
+    with dependent as materialized (
+      -- A function such as width_bucket would copy the whole array for each row.
+      select w.id, (w.position - 1) / _unpark_batch() as batch, j.lane_id, j.waits_for,
+        (j.waits_for = any (ended)) is true as is_deferred
+      from unnest(waiting) with ordinality w (id, position)
+      cross join lateral (select x.lane_id, x.waits_for from job x where x.id = w.id offset 0) j
+    ), deferred as (
+      insert into passed_over (queue_id, job_id, group_key)
+      select _queue_of(j.lane_id), j.waits_for, min(j.id)::text
+      from dependent j
+      where j.is_deferred
+      group by 1, 2, j.batch
+      returning queue_id
+    )
+    select array(select distinct d.queue_id from deferred d),
+      array(select j.id from dependent j where not j.is_deferred)
+    into deferred_queues, not_deferred;
+    perform _notify_if_idle(q.id) from unnest(deferred_queues) q (id) where cardinality(ids) = n;
+  end if;
+  perform _notify_job_queues(not_deferred);
+  return cardinality(ids)::bigint;
+end
+$$;
+
 create or replace function _waiting_in_group(
   queue_id bigint,
   key text,
@@ -10578,6 +11837,75 @@ end
 $$;
 
 comment on function _warn_of_missing_limits is 'Private: warns of each existing queue that lacks a named limit which it has in the import.';
+
+create or replace function _warn_of_repeated_work(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  findings constant text[] := array(
+    select format('job %s waited for job %s', superseded.id, returning_job.id)
+    from unnest(ids) returning_job (id)
+    cross join lateral (
+      with recursive waiting (id) as (
+        select l.job_id from link l where l.on_id = returning_job.id and l.on_id > 0
+        union
+        select l.job_id
+        from waiting w,
+          lateral (select x.job_id from link x where x.on_id = w.id and x.on_id > 0 offset 0) l
+      )
+      select w.id
+      from (select x.id from waiting x limit 100) w,
+        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
+      where d.restore_data ?& '{resubmitted,cause}'
+      limit 1
+    ) superseded
+    limit 10);
+begin
+  if findings <> '{}' then
+    raise warning 'a waiting job was cancelled and enqueued again, so work may be done twice'
+      using errcode = '01JQ1',
+        detail = array_to_string(findings, ', '),
+        hint = 'Look up the new job by its external id, and check what it has waited for.';
+  end if;
+end
+$$;
+
+create or replace function _warn_of_suspended_jobs(ids bigint[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  reasons constant text[] :=
+    array_remove(array(select _check_restored_job(u.id) from unnest(ids) u (id)), null);
+begin
+  if reasons <> '{}' then
+    raise warning 'a restored job is suspended'
+      using errcode = '01JQ1',
+        detail = array_to_string(reasons[1:10], '; '),
+        hint = 'Restore or redrive the jobs that it needs, or resume it to run without them.';
+  end if;
+  return reasons <> '{}';
+end
+$$;
+
+comment on function _warn_of_suspended_jobs is 'Private: warns of the restored jobs that do not run by themselves, and returns whether there are any.';
+
+create or replace function _with_parent_mark()
+returns text
+language sql
+immutable
+return 'cancelled with its parent';
+
+comment on function _with_parent_mark is 'Private: returns the link.error of a child that one call has cancelled with its parent.';
 
 create or replace function alter_group_limits(
   queue text,
@@ -12480,6 +13808,24 @@ Example:
   select * from pgq_sql.import_jobs(lines => (select lines from backup));
 $comment$;
 
+comment on function job_links is $comment$
+Returns the links of the tree and the dependencies around a job, nearest first.
+
+In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
+A link is kept until its `job_id` is done or is no longer stored.
+
+Arguments:
+  job_id: The id of the job.
+  n: The maximum number of links, 1 to 1000.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id, waits_for, kind from pgq_sql.job_links(job_id => 2);
+  -- 5 | 2 | dependency
+$comment$;
+
 create or replace function largest_groups(
   queue text,
   n integer default 10,
@@ -12734,6 +14080,115 @@ Example:
   select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
   select pgq_sql.pause_limits('{llm/requests,llm/tokens}', '20 seconds');
   -- t
+$comment$;
+
+create or replace function preview_cancel(job_ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_not_null('job_ids', job_ids);
+  return query
+  with recursive given as (
+    select j.id, j.keep_done from job j where j.id = any (job_ids)
+  ), down (id) as (
+    select g.id from given g
+    union
+    select l.job_id
+    from down p
+    cross join lateral (
+      select x.job_id, x.child from link x
+      where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+      offset 0
+    ) l
+    cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
+    -- Without on_dead, only a failed dependency cancels a job, as in _failed_dependency.
+    where coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+  ), cancelled as (
+    select w.id from down w where w.id <> all (job_ids) limit _unpark_batch()
+  )
+  select g.id, case when g.keep_done is null then 'deleted' else 'kept' end from given g
+  union all
+  select w.id, 'dependent' from cancelled w
+  union all
+  (
+    select distinct l.job_id, 'runs'
+    from (select g.id from given g union all table cancelled) p
+    cross join lateral (
+      select x.job_id, x.child from link x
+      where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+      offset 0
+    ) l
+    cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
+    where coalesce(j.on_dead = 'run', l.child)
+      and l.job_id <> all (job_ids) and l.job_id not in (table cancelled)
+    limit _unpark_batch()
+  )
+  order by 1;
+end
+$$;
+
+comment on function preview_cancel is $comment$
+Returns what would become of live jobs and their dependents if the jobs were cancelled.
+
+Each given job that is live has the outcome `kept` if it could be restored during its `keep_done`,
+or else `deleted`. Up to 1,000 other jobs have the outcome `dependent`: `on_dead` would cancel them,
+because they wait for a given job, directly or through each other. Up to 1,000 have the outcome
+`runs`: they wait for one of all these jobs, and `on_dead` lets them run without it. The rows are in
+id order.
+
+Arguments:
+  job_ids: The jobs to cancel.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id from pgq_sql.preview_cancel(array[2]) where outcome = 'dependent';
+  -- 5
+$comment$;
+
+comment on function redrive is $comment$
+Returns dead jobs to their queues.
+
+Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
+`redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
+from dead-letter queues. A job that died with its parent before its run time keeps that time.
+The call is atomic.
+
+The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
+wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
+the result. The call warns of those that cannot return, for example because their dedup key is held.
+Of two that have one dedup key, the one with the higher id gets it, also in a later call. The other
+stays cancelled or is cancelled again. If it is running, maintenance waits for the attempt to end.
+
+A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
+another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
+the call selects `n` jobs and skips all of them, it warns that later jobs may be left.
+
+Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
+
+A role with `control` but not `admin` must pass `dead_ids`.
+
+Arguments:
+  dead_ids: The jobs to redrive. Each must be dead.
+  queue: The queue whose dead jobs to redrive, oldest first.
+  n: How many dead jobs of `queue` to select, at least 0. Null means all. Not allowed with
+    `dead_ids`.
+  dry_run: Whether to return the rows without changing anything.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select job_id, outcome from pgq_sql.redrive(queue => 'emails', n => 100);
+  -- 3 | redriven
 $comment$;
 
 create or replace function release_many(
@@ -13010,6 +14465,115 @@ Example:
   select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
   -- rescheduled
 $comment$;
+
+create or replace function restore_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+begin
+  perform _check_caller('restore_job');
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
+  if not found then
+    return _live_dead_or_gone(job_id);
+  elsif ended.outcome = 'acked' then
+    return 'done';
+  end if;
+  if _restore_cancelled_job(ended) = 'duplicate' then
+    return 'duplicate';
+  end if;
+  perform _restore_dependents(array[job_id]);
+  return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
+end
+$$;
+
+comment on function restore_job is $comment$
+Returns a cancelled job from `done_jobs` to its queue.
+
+A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
+
+The job has the same id, settings and dedup key, and no attempts used. It waits for its children and
+dependencies again. The descendants that the same call cancelled return with it, and so do the jobs
+that `on_dead` has cancelled because of them. The call restores about 1,000 jobs, and maintenance
+restores the others. Until its children are back, a parent has the state `suspended`.
+
+Returns `restored` if the job will run by itself. Otherwise it returns `suspended`, and a warning
+says why:
+
+* A descendant cannot return, or a prerequisite has failed and `on_dead` is not `run`. The job
+  continues when that job is restored or redriven. After `resume`, a job runs without it.
+* A release before 0014 cancelled the job and kept no links. Restore its children, and `resume` it
+  when its dependencies are done.
+
+The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
+joins the end of its queue and group. Its parent and held dependents wait for it again. If it was
+cancelled while it ran, that handler may still be running.
+
+The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
+external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
+and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  select pgq_sql.restore_job(job_id => 2);
+  -- restored
+$comment$;
+
+create or replace function resume(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+  state text := _job_state(job_id);
+begin
+  perform _check_caller('resume');
+  while state = 'suspended' loop
+    lane := (select j.lane_id from job j where j.id = resume.job_id);
+    stamp := _register_producer(lane);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      resume_at = case when j.turn is not null then j.resume_at end,
+      turn = case when j.turn is not null then _turn_unparked() end,
+      on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
+      last_error = case when j.on_dead = 'hold' and j.waits_for is not null
+        then _last_attempt_error(j.id) else j.last_error end,
+      waits_for = null,
+      awaited = j.turn is not null or j.awaited
+    where j.id = resume.job_id
+      and j.lane_id = lane
+      and j.run_at = 'infinity'
+      and _is_parked(j.turn) is not true;
+    if found then
+      perform _notify_if_idle(_queue_of(lane));
+      return 'resumed';
+    end if;
+    state := _job_state(job_id);
+  end loop;
+  return state;
+end
+$$;
 
 create or replace function resume_group(queue text, group_key text)
 returns boolean

@@ -1,8 +1,9 @@
 -- _restore_batch: restores those of the given cancelled jobs that still match a filter, and then
--- the jobs that on_dead has cancelled because of them.
+-- the jobs that were cancelled with or because of them.
 --
 -- Locks:  the history rows, and their live parents FOR KEY SHARE, each in id order; as
 --         _restore_cancelled_job and _review_dependents. None in a dry run.
+-- Raises: as _warn_of_suspended_jobs.
 -- Notes:  A parent is older than its children, so in id order it returns before them.
 create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
 returns table (job_id bigint, outcome text)
@@ -19,6 +20,8 @@ declare
   candidate record;
   ended done_job;
   restored bigint[] := '{}'::bigint[];
+  roots bigint[] := '{}'::bigint[];
+  descendants bigint[];
 begin
   if not dry_run then
     parents := array(
@@ -38,7 +41,7 @@ begin
     ended := candidate.ended;
     job_id := ended.id;
     outcome := _restore_obstacle(ended, '{}');
-    -- A parent that a call has cancelled has lost its links. It gets them back once it is live.
+    -- In a dry run, the parent is still cancelled. A release before 0014 also deleted its links.
     if outcome = 'parent ended' and (ended.parent_id = any (restored)
       or exists (select from job j where j.id = ended.parent_id))
     then
@@ -51,21 +54,35 @@ begin
       outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
     end if;
     if outcome = 'restored' then
+      roots := roots || case when (ended.parent_id = any (restored)) is not true
+        then array[ended.id] end;
       restored := array_append(restored, ended.id);
     end if;
     return next;
   end loop;
 
   if dry_run then
+    descendants := array(
+      with recursive down (id) as (
+        select unnest(restored)
+        union
+        select c.id
+        from down p, unnest(_cancelled_with(array[p.id])) c (id)
+        where c.id <> all (ids) and _child_obstacle(c.id) is null
+      )
+      select w.id from down w where w.id <> all (ids) limit _unpark_batch());
     return query
+    select unnest(descendants), 'dependent restored'
+    union
     select p.job_id, 'dependent restored'
-    from _preview_dependents(restored) p
+    from _preview_dependents(restored || descendants) p
     where p.outcome = 'restored' and p.job_id <> all (ids);
   else
     return query
     select r.job_id, 'dependent restored'
     from _review_dependents(restored) r
     where r.outcome = 'restored' and r.job_id <> all (ids);
+    perform _warn_of_suspended_jobs(roots);
   end if;
 end
 $$;

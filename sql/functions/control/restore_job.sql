@@ -1,7 +1,8 @@
 -- restore_job: moves a cancelled job from history back to its queue.
 --
 -- Locks:  the history row; as _restore_cancelled_job and _restore_dependents.
--- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
+-- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended;
+--         as _warn_of_suspended_jobs.
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -15,7 +16,6 @@ set jit = off
 as $$
 declare
   ended done_job;
-  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
@@ -24,11 +24,11 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  outcome := _restore_cancelled_job(ended);
-  if outcome <> 'duplicate' then
-    perform _restore_dependents(array[job_id]);
+  if _restore_cancelled_job(ended) = 'duplicate' then
+    return 'duplicate';
   end if;
-  return outcome;
+  perform _restore_dependents(array[job_id]);
+  return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end
 $$;
 
@@ -37,17 +37,22 @@ Returns a cancelled job from `done_jobs` to its queue.
 
 A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
-The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
-dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
-and does not wait for them.
+The job has the same id, settings and dedup key, and no attempts used. It waits for its children and
+dependencies again. The descendants that the same call cancelled return with it, and so do the jobs
+that `on_dead` has cancelled because of them. The call restores about 1,000 jobs, and maintenance
+restores the others. Until its children are back, a parent has the state `suspended`.
 
-The jobs that `on_dead` has cancelled because of this one are restored too, as in `redrive`.
+Returns `restored` if the job will run by itself. Otherwise it returns `suspended`, and a warning
+says why:
+
+* A descendant cannot return, or a prerequisite has failed and `on_dead` is not `run`. The job
+  continues when that job is restored or redriven. After `resume`, a job runs without it.
+* A release before 0014 cancelled the job and kept no links. Restore its children, and `resume` it
+  when its dependencies are done.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
-joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
-tree, restore the parent, then its children, and then resume the parent.
+joins the end of its queue and group. Its parent and held dependents wait for it again. If it was
+cancelled while it ran, that handler may still be running.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;

@@ -29,6 +29,8 @@ begin
       resume_at = case when j.turn is not null then j.resume_at end,
       turn = case when j.turn is not null then _turn_unparked() end,
       on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
+      last_error = case when j.on_dead = 'hold' and j.waits_for is not null
+        then _last_attempt_error(j.id) else j.last_error end,
       waits_for = null,
       awaited = j.turn is not null or j.awaited
     where j.id = resume.job_id

@@ -22,6 +22,7 @@ declare
   origin queue;
   saved record;
   had record;
+  own jsonb := '{}'::jsonb;
   matching queue;
   dead dead_job;
   detail text;
@@ -55,9 +56,7 @@ begin
     ) v
     where _job_settings(v, had.own) = had.applied
     limit 1;
-    -- An own value is stored even if it equals the queue's.
-    matching := jsonb_populate_record(matching, (
-      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+    own := had.own;
   end if;
   if matching.id is not null then
     origin := matching;
@@ -68,6 +67,9 @@ begin
     order by q.expires_in is null desc, q.version desc
     limit 1;
   end if;
+  -- An own value is stored even if it equals the queue's.
+  origin := jsonb_populate_record(origin, (
+    select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(own) k));
   dead.id := _replayed_id(letter_id);
   -- A higher epoch is that of another installation, from which the dead letter was imported.
   dead.token := case
@@ -94,7 +96,8 @@ begin
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
   dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
-    _max_retry_delay(dead.retry_delay, null, origin));
+    case when not own ? 'retry_max_delay'
+      then _max_retry_delay(dead.retry_delay, null, origin) end);
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception

@@ -14,6 +14,10 @@ declare
     from _review_dependents(ids) r
     -- A new tree does the work of a superseded job.
     where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+      -- _check_restored_job reports the descendants.
+      and not exists (
+        select from link l
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark())
     order by 1);
 begin
   if obstacles <> '{}' then

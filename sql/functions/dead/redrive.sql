@@ -73,6 +73,8 @@ The call is atomic.
 The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
 wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
 the result. The call warns of those that cannot return, for example because their dedup key is held.
+Of two that have one dedup key, the one with the higher id gets it, also in a later call. The other
+stays cancelled or is cancelled again. If it is running, maintenance waits for the attempt to end.
 
 A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
 another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If

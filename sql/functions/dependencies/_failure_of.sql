@@ -14,6 +14,12 @@ as $$
 begin
   return (
     select case
+      when l.error = _with_parent_mark() then format('job %s was cancelled with its parent, and %s',
+        failed_id, case _child_obstacle(failed_id)
+          when 'gone' then 'is not in history'
+          when 'queue dropped' then 'its queue was dropped'
+          when 'duplicate' then 'another job has its dedup key or external id'
+          else 'has not returned yet' end)
       when l.outcome = 'cancelled' then coalesce(l.error, format('job %s was cancelled', failed_id))
       else concat_ws(': ', format('job %s died', failed_id),
         coalesce(l.error, (select d.reason from dead_job d where d.id = failed_id)))

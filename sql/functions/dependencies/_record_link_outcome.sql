@@ -25,7 +25,10 @@ begin
     update link l
     set outcome = _record_link_outcome.outcome,
       result = results[width_bucket(l.on_id, (select ids))],
-      error = left(errors[width_bucket(l.on_id, (select ids))], 8192)
+      error = case
+        when _record_link_outcome.outcome = 'cancelled' and l.child
+          and l.job_id = ids[width_bucket(l.job_id, (select ids))] then _with_parent_mark()
+        else left(errors[width_bucket(l.on_id, (select ids))], 8192) end
     where l.on_id = any (ids)
       and l.on_id > 0
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never

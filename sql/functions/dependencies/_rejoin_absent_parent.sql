@@ -14,9 +14,12 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   root bigint := parent_id;
 begin
-  if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
+  if exists (select from _stored_job(parent_id, clock) s where s.state <> 'cancelled')
+    or _linked_parent(ids[1]) is null
+  then
     return false;
   end if;
   update link l

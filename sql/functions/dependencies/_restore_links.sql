@@ -4,7 +4,8 @@
 -- Raises: JQ003 if the parent of a job has ended.
 -- Notes:  A dependent that was held because one of these jobs died waits for it again. If
 --         restore_job has held it and it has another failed prerequisite, it stays held, because a
---         claim would cancel it again.
+--         claim would cancel it again. So does a parent until all the children that were cancelled
+--         with it have returned.
 create or replace function _restore_links(ids bigint[])
 returns void
 language plpgsql
@@ -21,14 +22,16 @@ declare
   children bigint[];
 begin
   delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  -- The empty error shows _cancel_older_holder that the dependency has failed and returned.
   update link l
-  set outcome = null, error = null
+  set outcome = null, error = case when l.outcome is not null then '' end
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;
   update job j
   set waits_for = coalesce((
     select l.on_id from link l
     where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
-      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+      and (l.error = _with_parent_mark()
+        or coalesce(j.on_dead in ('cancel', 'declared'), not l.child))
     limit 1), j.waits_for)
   where j.id = any (array(
     select x.id
@@ -36,7 +39,6 @@ begin
     where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
       and x.waits_for = any (ids)
       and _is_parked(x.turn) is not true
-      and x.on_dead is distinct from 'hold'
     for no key update skip locked));
   perform _unpark_dependents(ids);
   for parent, children in

@@ -3,8 +3,7 @@
 --
 -- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE SKIP LOCKED.
 -- Raises: the warning 01JQ1 if a descendant is live, or if another transaction may be redriving it.
--- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done. A job that a
---         caller has cancelled has none.
+-- Notes:  It reads the links of the whole tree.
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql

@@ -43,6 +43,8 @@ begin
           and _is_predecessor_link(l.child, l.result)) end,
       turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
+      last_error = case when j.on_dead = 'hold' and not _is_parked(j.turn)
+        then _last_attempt_error(j.id) else j.last_error end,
       waits_for = null,
       children = null
     where j.id = any (ids);

@@ -29,7 +29,7 @@ declare
       select w.id
       from (select x.id from waiting x limit 100) w,
         lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
-      where d.restore_data ? 'resubmitted'
+      where d.restore_data ?& '{resubmitted,cause}'
       limit 1
     ) superseded
     limit 10);

@@ -19,15 +19,23 @@ begin
   for edge in
     -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
     -- on_id to match the index link_of.
-    select l.on_id, l.child, l.outcome
+    select l.on_id, l.child, l.outcome, l.error
     from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
     union all
     (
-      select l.on_id, l.child, l.outcome
+      select l.on_id, l.child, l.outcome, l.error
       from link l where l.job_id = _explain_links.job_id order by -l.on_id limit 1001
     )
   loop
     scanned := scanned + 1;
+    -- A restored parent is held for this child, whatever its on_dead and its other children do.
+    if edge.on_id = waits_for and edge.error = _with_parent_mark() then
+      return query select 'failed dependency',
+        'this job is held until it is resumed or its child is restored: '
+          || _failure_of(job_id, waits_for),
+        waits_for, null::timestamptz;
+      return;
+    end if;
     -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
     -- link of an acked dependency has no outcome either, so look for the job.
     if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then

@@ -67,7 +67,7 @@ comment on function job_links is $comment$
 Returns the links of the tree and the dependencies around a job, nearest first.
 
 In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
-A link is kept until its `job_id` is done or removed, or a call cancels it.
+A link is kept until its `job_id` is done or is no longer stored.
 
 Arguments:
   job_id: The id of the job.

@@ -3,6 +3,7 @@
 -- Locks:  as _clean_up_jobs.
 -- Notes:  Nobody asked for this cancellation, so history keeps the job as long as a redrive can
 --         undo its cause, and at least for its keep_done. Its links stay as long as its history.
+--         For _cancel_older_holder, failed_id is the job that takes the dedup key.
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
 returns void
 language plpgsql
@@ -15,7 +16,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  cause constant text := _failure_of(dependent.id, failed_id);
+  cause constant text := coalesce(
+    _failure_of(dependent.id, failed_id), format('job %s has taken its dedup key', failed_id));
   ended done_job;
 begin
   delete from job j where j.id = dependent.id;

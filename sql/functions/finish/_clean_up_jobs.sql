@@ -28,7 +28,7 @@ begin
         then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
       from unnest(items) e);
   end if;
-  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
+  -- linked_ids has only jobs that cannot return, because a redrive or restore needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
   end if;

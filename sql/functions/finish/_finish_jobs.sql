@@ -51,10 +51,9 @@ begin
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
-      -- A dead letter that can be restored keeps its links.
+      -- A job that can be restored keeps its links.
       array_agg(e.id) filter (where (e.linked or e.id = any (pending))
-        and (outcome = 'cancelled' and e.keep_done is not null and _is_dead_letter(e.payload))
-          is not true),
+        and (outcome = 'acked' or e.keep_done is null)),
       array_agg(e.id order by e.id),
       array_agg(results[width_bucket(e.id, ids)] order by e.id)
     into items, linked_ids, ended_ids, ended_results

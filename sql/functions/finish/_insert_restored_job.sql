@@ -3,8 +3,9 @@
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
 --         retry_state, for which it can wait for a sweep; its failed links FOR SHARE.
 -- Raises: as _restore_links.
--- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
---         them again, and is held while one is failed. Any other job that had some is suspended.
+-- Notes:  The job waits for its prerequisites again. It is held while one is failed, or while a
+--         child that was cancelled with it has not returned. Before release 0014, a call that
+--         cancelled a job deleted its links, so such a job is suspended instead.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -16,7 +17,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  suspended boolean := ended.restore_data ? 'had_prerequisites';
+  suspended boolean;
   has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
@@ -28,16 +29,23 @@ begin
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
   delete from retry_state s where s.job_id = ended.id;
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
   -- A job that was cancelled under release 0001 has no restore_data, even after an import.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
   -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
   perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
-  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
-  if has_links and ended.restore_data ? 'cause' then
-    suspended := restored.waits_for is not null;
+  -- The children return in id order, so the last one releases the job.
+  restored.waits_for := coalesce(
+    (select l.on_id from link l
+     where l.job_id = ended.id and l.error = _with_parent_mark()
+     order by l.job_id, -l.on_id limit 1),
+    _failed_dependency(restored.id, restored.on_dead));
+  suspended := restored.waits_for is not null
+    or not has_links and ended.restore_data ? 'had_prerequisites';
+  if ended.restore_data ? 'cause' then
+    restored.last_error := _last_attempt_error(ended.id);
   end if;
   if suspended then
     restored.resume_at := restored.run_at;

@@ -55,7 +55,7 @@ begin
       'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
       'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
       'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
-      'retry_max_delay', _max_retry_delay(j.retry_delay, j.retry_max_delay, origin),
+      'retry_max_delay', coalesce(j.retry_max_delay, _max_retry_delay(j.retry_delay, null, origin)),
       'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
   || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
     'keep_done',

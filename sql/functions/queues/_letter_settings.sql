@@ -32,7 +32,10 @@ begin
       then (v.whole).created_at end desc nulls last, (v.whole).created_at
     limit 1;
   end if;
-  select coalesce(jsonb_object_agg(e.key, e.value), '{}') into own
+  -- `applied` raises a retry_max_delay that is below the retry_delay.
+  select coalesce(jsonb_object_agg(e.key, case when e.key = 'retry_max_delay'
+    then coalesce(saved -> e.key, e.value) else e.value end), '{}')
+  into own
   from jsonb_each(applied) e
   where case e.key when 'keep_done' then letter -> 'options' ? e.key
     else coalesce(saved -> 'own' ? e.key, e.value not in ('null', inherited -> e.key)) end;

@@ -20,7 +20,7 @@ begin
   saved := _letter_settings(letter, origin);
   wanted := _job_settings(origin, saved.own);
   return case when wanted <> saved.applied then jsonb_set(letter, '{restore_data}',
-    jsonb_strip_nulls(letter -> 'restore_data' || wanted || jsonb_build_object(
+    jsonb_strip_nulls(letter -> 'restore_data' || wanted || saved.own || jsonb_build_object(
       'own', array(select jsonb_object_keys(saved.own - 'keep_done'))))) end;
 exception when data_exception or sqlstate 'JQ001' then
   return null;

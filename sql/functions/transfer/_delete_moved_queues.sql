@@ -59,6 +59,10 @@ begin
     ), new_shard);
   end if;
   perform _delete_side_rows(unfinished || finished);
+  -- A cancelled job that stays could otherwise be restored and run before its moved prerequisite.
+  update link l set outcome = 'cancelled', error = format('job %s was moved', l.on_id)
+  where l.on_id = any (unfinished) and l.on_id > 0 and l.outcome is null
+    and _queue_of_job(l.job_id) is null;
   delete from job_external_id x where x.queue_id = any (queue_ids);
   perform _record_discarded_jobs(unfinished || finished);
 

@@ -218,7 +218,11 @@ begin
     from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
     where _is_letter_link(l.child, l.outcome)
   )
-  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit'
+      -- Only a cancelled job can have such a link. Without an outcome, it would count as met.
+      || case when l.outcome is null and _queue_of_job(l.on_id) <> all (queue_ids)
+        then jsonb_build_object('outcome', 'cancelled', 'error', 'a prerequisite was not exported')
+        else '{}' end)
     || _json_field('result', l.result))::text
   from waiting w
   cross join lateral (select * from link k where k.job_id = w.id offset 0) l

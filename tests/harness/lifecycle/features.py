@@ -137,16 +137,12 @@ class InitialState(Feature):
         assert cell.client.resume(cell.job().job_id) == "resumed"
         cell.expected.run_at = None
 
-    def restore_outcome(self, _cell):
-        return "suspended"
-
     def check(self, cell, expected):
         if expected.live:
             job_id = cell.job().job_id
-            if expected.fate != "restored":
-                results = [each.result for each in cell.client.child_results(job_id)]
-                assert results == [7] + ["result"] * expected.had_child
-            if expected.fate == "restored" or not (expected.claims or expected.fate == "redriven"):
+            results = [each.result for each in cell.client.child_results(job_id)]
+            assert results == [7] + ["result"] * expected.had_child
+            if not (expected.claims or expected.fate in ("redriven", "restored")):
                 assert cell.run_rounds() == ""
                 assert cell.client.resume(job_id) == "resumed"
         super().check(cell, expected)
@@ -496,7 +492,8 @@ class Waiting(Feature):
         assert cell.run_round(cell.side) == ["w"]
 
     def restore_outcome(self, cell):
-        return "restored" if self.link == "depends_on" and cell.expected.claims else "suspended"
+        # The child is cancelled with the job, and its queue keeps no history.
+        return "suspended" if self.link == "parent_id" and not cell.expected.claims else "restored"
 
     def check(self, cell, expected):
         if expected.fate == "restored" and self.restore_outcome(cell) == "suspended":

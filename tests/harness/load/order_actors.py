@@ -314,13 +314,17 @@ def restore(order, conn, rng):
 
 
 def resume_suspended(order, conn):
-    """Resumes restored jobs that need it. A job that is held without a cause stays stranded."""
+    """Resumes the jobs that an actor has suspended, and those held for a failed prerequisite.
+
+    Any other restored job must run by itself, so it stays stranded.
+    """
     suspended = rows(
         conn,
         "select j.id from pgq_sql.job j join pgq_sql.jobs v on v.job_id = j.id"
-        " where v.state = 'suspended' and (j.waits_for is null or exists ("
+        " where v.state = 'suspended' and (j.waits_for is null and j.id = any (%s) or exists ("
         "   select from pgq_sql.link l"
         "   where (l.job_id, l.on_id) = (j.id, j.waits_for) and l.outcome <> 'acked'))",
+        list(order.history.resumed),
     )
     for (job_id,) in suspended:
         order.history.resumed.add(job_id)

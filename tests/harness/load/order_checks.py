@@ -135,7 +135,7 @@ class Checker:
     def ran_before(self, prerequisites):
         """Returns jobs that ran while one of their prerequisites was alive.
 
-        A job that a user has cancelled, restored and resumed no longer waits for them.
+        A restored job that was held for a missing prerequisite may be resumed without it.
         """
         return {
             job.id

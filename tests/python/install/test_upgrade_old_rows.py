@@ -262,3 +262,16 @@ def test_unlogged_history_is_moved(conn):
         migrate(conn, release)
         assert column(conn, findings) == ["unlogged storage"]
     check_history(conn)
+
+
+@from_0013
+def test_a_job_that_0013_has_cancelled_returns_suspended_and_says_why(conn):
+    first = value(conn, "select job_id from enqueue('q')")
+    second = value(conn, f"select job_id from enqueue('q', depends_on => '{{{first}}}')")
+    conn.execute("select cancel(%s)", [second])
+    with conn.transaction():
+        _install.apply(_install.runner(conn), "pgq_sql", lambda _: NEWEST)
+    details = []
+    conn.add_notice_handler(lambda notice: details.append(notice.message_detail))
+    assert value(conn, f"select restore_job({second})") == "suspended"
+    assert "a release before 0014 cancelled it" in details[-1]

@@ -67,4 +67,4 @@ def test_preview_cancel_follows_on_dead(client):
     client.enqueue("q", depends_on=[3])
     client.enqueue("q", depends_on=[4])
     found = client.preview_cancel([1, 2, 99])
-    assert found == {1: "kept", 2: "deleted", 3: "dependent", 6: "dependent"}
+    assert found == {1: "kept", 2: "deleted", 3: "dependent", 5: "runs", 6: "dependent"}

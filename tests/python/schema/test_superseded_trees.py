@@ -120,6 +120,7 @@ def test_a_dependency_returns(client, warnings, way):
     chain(client)
     assert work(client) == "abc"
     assert client.restore_job(b) == "suspended"
+    assert "a restored job is suspended" in warnings.pop()
     if way == "redrive":
         client.redrive([a])
     else:
@@ -135,6 +136,7 @@ def test_a_tree_whose_member_was_restored_is_not_superseded(client, warnings):
     client.restore_job(ids["b"])
     assert client.enqueue("q", "c", external_id="e").job_id == ids["c"]
     client.redrive([ids["a"]])
+    assert "a restored job is suspended" in warnings.pop()
     assert (work(client), warnings) == ("abc", [])
 
 

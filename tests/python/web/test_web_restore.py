@@ -143,3 +143,14 @@ def test_the_page_of_a_dead_letter_says_so(web, client):
     assert "is a dead letter" not in web.get("/jobs/1").text
     client.dead_letter_job(1)
     assert "This job is a dead letter" in web.get("/jobs/2").text
+
+
+def test_cancel_counts_the_dependents_that_it_lets_run(web, client, chain):
+    client.enqueue("q", depends_on=[3], on_dead="run")
+    assert "lets 1 job run without waiting" in web.get("/jobs/1/cancel").text
+
+
+def test_restore_warns_of_a_handler_that_may_still_run(web, client, chain):
+    client.claim("q", "w")
+    client.cancel(1)
+    assert "that handler may still be running" in web.get("/jobs/1/restore").text

@@ -52,9 +52,8 @@ select cancel_tree(pg_temp.id('parent'));
 select throws_ok(
   $$ select restore_job(pg_temp.id('child')) $$,
   'JQ003', null, 'a child needs a live parent');
-select is(restore_job(pg_temp.id('parent')), 'suspended', 'a parent is restored as suspended');
-select is(restore_job(pg_temp.id('child')), 'restored', 'its child can then be restored');
-select resume(pg_temp.id('parent'));
+select is(restore_job(pg_temp.id('parent')), 'restored', 'a parent is restored');
+select is(restore_job(pg_temp.id('child')), 'live', 'its child has returned with it');
 select is(pg_temp.take(), 'child', 'the parent waits for the child again');
 select pg_temp.settle('ack', 'child');
 select is(pg_temp.take(), 'parent', 'the parent runs after the child');

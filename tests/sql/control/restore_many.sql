@@ -30,8 +30,8 @@ select enqueue('r', '"runs"', depends_on => array[pg_temp.id('a')], on_dead => '
 
 select is(
   array(select outcome from preview_cancel(array[pg_temp.id('a'), pg_temp.id('f'), 999])),
-  '{kept,deleted,dependent,dependent}',
-  'the preview names the live jobs and those that on_dead would cancel');
+  '{kept,deleted,dependent,dependent,runs}',
+  'the preview names the live jobs and those that on_dead would cancel or run');
 select is(pg_temp.states(), 'a:ready f:ready b:waiting c:waiting runs:waiting',
   'and changes nothing');
 select throws_ok($$ select preview_cancel(null) $$, '22023', null, 'it rejects null');
@@ -61,7 +61,7 @@ select purge_queue('q'), purge_queue('r'), purge_history('q'), purge_history('r'
 select enqueue_tree('{"queue": "q", "payload": "p", "children": [{"payload": "child"}]}');
 select cancel(pg_temp.id('p'), cascade => true);
 select is(pg_temp.restore(false), 'p:restored, child:restored', 'a child returns after its parent');
-select is(pg_temp.states(), 'p:suspended child:ready', 'which is suspended');
+select is(pg_temp.states(), 'p:waiting child:ready', 'which waits for it');
 select purge_queue('q'), purge_history('q');
 
 -- Many dependents

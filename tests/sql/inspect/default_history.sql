@@ -20,7 +20,7 @@ select is(result, '12', 'the result is kept') from get_result(:charge);
 select is(pg_temp.put('charge'), 'existing', 'a repeated enqueue does not repeat the work');
 
 select cancel(:ship);
-select is(restore_job(:ship), 'suspended', 'a cancelled job can be restored');
+select is(restore_job(:ship), 'restored', 'a cancelled job can be restored');
 select is(pg_temp.put('ship'), 'existing', 'and keeps its id then');
 select cancel(:ship);
 select is(pg_temp.put('ship', 'charge'), 'inserted', 'otherwise a new job takes its id');

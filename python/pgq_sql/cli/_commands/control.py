@@ -147,7 +147,7 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
 def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     """Return cancelled jobs to their queues.
 
-    Also restore the dependents that were cancelled because of them.
+    Also restore the descendants and dependents that were cancelled with or because of them.
     Exit with 1 if any job cannot be restored, such as one that is not cancelled or not in history.
     """
     cancelled = cancelled_among(ctx.client, job_ids)

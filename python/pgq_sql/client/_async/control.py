@@ -264,8 +264,9 @@ class Controlling(BaseClient):
     async def restore_job(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Restored:
         """Return a cancelled job from history to its queue.
 
-        A job that had children or unmet dependencies is restored as 'suspended'. The jobs that
-        `on_dead` has cancelled because of this one return too.
+        The job waits for its children and dependencies again. The descendants that were cancelled
+        with it return too, and so do the jobs that `on_dead` has cancelled because of them. If the
+        job will not run by itself, the result is 'suspended', and the server's warning says why.
         """
         outcome: Restored = await self._value(conn, "restore_job", job_id=job_id)
         return outcome

@@ -67,6 +67,11 @@ def _of_cancel(request: Request, ids: Sequence[int]) -> Effects:
             f"This also cancels {_bound(count)}{jobs(count)} that cannot run without"
             f" {'this one' if len(ids) == 1 else 'these'}."
         )
+    if count := counts["runs"]:
+        dependents += (
+            f" This lets {_bound(count)}{jobs(count)} run without waiting for"
+            f" {'this one' if len(ids) == 1 else 'these'}, which a restore cannot undo."
+        )
     subject = "This job" if len(ids) == 1 else "These jobs"
     if not counts["deleted"]:
         warning = f"{subject} can be restored until keep_done has passed."
@@ -77,7 +82,7 @@ def _of_cancel(request: Request, ids: Sequence[int]) -> Effects:
             f"{jobs(counts['deleted'])} cannot be restored, because keep_done is 0."
             " The others can, until their keep_done has passed."
         )
-    return Effects(button, warning, dependents)
+    return Effects(button, warning, dependents.strip())
 
 
 def _group_warning(request: Request, ids: Sequence[int]) -> str:
