@@ -495,15 +495,16 @@ set local pgq_install.added_functions = '{
 "_maintenance_interval()", "_maintenance_is_due(bigint,timestamp with time zone)",
 "_maintenance_is_pausing(bigint)", "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)", "_max_cost()",
-"_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
-"_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()", "_max_maintenance_pause()",
-"_max_refunded_stops()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
-"_max_tested_buckets()", "_may_be_suspect(text)",
-"_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
-"_member_jobs(bigint[])", "_merge_candidates(bigint[],tid[])", "_misfire_window(text,interval)",
-"_missing_follow_up_queues(integer)", "_move_group_cursor(bigint,bigint,text)",
-"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
+"_mark_evaluated(bigint,bigint)", "_masked_error(text,boolean,boolean)",
+"_matching_jobs(jsonb,bigint,integer)", "_max_cost()", "_max_crashes_error(bigint)",
+"_max_drained_lanes()", "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()",
+"_max_integer()", "_max_maintenance_pause()", "_max_refunded_stops()",
+"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
+"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
+"_mean_failed_seconds(task_minute)", "_member_jobs(bigint[])", "_merge_candidates(bigint[],tid[])",
+"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
+"_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
 "_move_to_dead(bigint[],text,text[],bigint[])", "_named_limit_lock_key(text)", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
@@ -5021,6 +5022,7 @@ begin
     '_maintain_if_due(bigint)',
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
+    '_masked_error(text,boolean,boolean)',
     '_max_cost()',
     '_max_maintenance_pause()',
     '_max_refunded_stops()',
@@ -33627,10 +33629,81 @@ $$;
 
 comment on function _argument_path is 'Private: returns a JSON path that finds an argument with the given value in a payload.';
 
+-- _masked_error: returns the message of an error, with # in place of ids and numbers.
+--
+-- Notes:  With `by_address`, an e-mail address becomes <1 address>. With `by_status`, a status code
+--         stays, and a longer number or an id in its place becomes <1 id>. No other part of the
+--         result has a digit, so a filter can tell from a pattern which arguments give it.
+--         The result is null if there is no message. It has no trailing white space, which a user
+--         could not copy from a table.
+create or replace function _masked_error(error text, by_address boolean, by_status boolean)
+returns text
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  -- A UUID, a hexadecimal word, a word with two runs of digits, or a number.
+  id constant text := '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|\m(?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)\M'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*';
+  -- The text before a status code. A number before a plural, as in "returned 500 rows", is a count.
+  -- The match includes such a count, because a lookahead would double the cost of this function.
+  label constant text := '(?:\m(?:http|smtp)[a-z]*(?:/[0-9.]+)?|status|\mcode["''=]'
+    '|(?:status|error|exit|response|return)[ _]?code|\merror(?: occurred)?[ =(]'
+    '|(?:api|client|response|server|status)(?:error|exception)'
+    '|\m(?:returned|responded|replied|(?:failed|responded) with) (?:[0-9]+ [a-z]{3,}s\M)?)'
+    '[ :=#("''[]*';
+  message text collate "C" := _error_message(error);
+  folded constant text collate "C" := lower(message);
+begin
+  if by_address and strpos(message, '@') > 0 then
+    message := regexp_replace(message,
+      '(?:[[:alpha:]]+'')?[^][:space:]<>(){},;:="''/@[]+@(?:(?:[^[:space:][:punct:]]|-)+[.])+'
+        '[[:alpha:]]{2,}', chr(1), 'g');
+  end if;
+  -- A random id can lack digits, so only the text before it shows that it is one. Each test
+  -- spares most messages a replacement that costs much more.
+  if strpos(message, 'req_') > 0 then
+    message := regexp_replace(message, '\mreq_[[:alnum:]]{10,}', 'req_#', 'g');
+  end if;
+  if folded like any ('{%request%id%,%trace%id%,%correlation%id%}') then
+    message := regexp_replace(message,
+      '((?:request|trace|correlation)[ _-]?id[ :=("'']+)[[:alnum:]+/=-]{10,}', '\1#', 'gi');
+  end if;
+  -- After a weaker sign of an id, a word stays if it has the form of a name, such as UserProfile2.
+  if folded like any ('{%\\_%,%request %,%id%}')
+    and message ~ '(?:_|[Rr]equest |[Ii][Dd][ :=]+)[[:alnum:]]{12}'
+  then
+    message := regexp_replace(message,
+      '([a-z]_|\m(?:[Rr]equest |[Ii][Dd][ :=]+))'
+        '(?!(?:[A-Z]+|[A-Z]{0,5}[a-z]{2,}(?:[A-Z][a-z]{2,}|Id)*)[0-9]*(?:_|\M))[[:alnum:]]{12,}',
+      '\1#', 'g');
+  end if;
+  -- A message has no newline, so that can mark the place of a code, and afterwards of <1 id>.
+  if by_status then
+    message := regexp_replace(message, label, '\&' || chr(10), 'gi');
+  end if;
+  if strpos(message, chr(10)) > 0 then
+    message := regexp_replace(message,
+      '(\n[0-9]{1,3}\M)|(\n)[0-9]+(?:[.,][0-9]+)+|' || id, '\1\2#', 'g');
+    message := regexp_replace(message, '\n([0-9]+)#|(\n)#|\n', '\1\2', 'g');
+  else
+    message := regexp_replace(message, id, '#', 'g');
+  end if;
+  message := nullif(replace(rtrim(left(message, 200), E' \t\r'), chr(10), '<1 id>'), '');
+  return case when by_address then replace(message, chr(1), '<1 address>') else message end;
+end
+$$;
+
+comment on function _masked_error is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
 -- _error_message: returns the message of an error, or null if it has none.
 --
 -- Notes:  The message is the first line, or the first unindented line after the heading of a Python
---         traceback. For the form of the literals, see _error_pattern.
+--         traceback.
+--         A dump prints these literals unescaped. They have no carriage return, and no space before
+--         a newline, because some tools remove those.
 create or replace function _error_message(error text)
 returns text
 language sql
@@ -34131,10 +34204,14 @@ declare
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
+  -- A pattern with # in place of its status codes selects the errors with any codes.
+  by_status constant boolean :=
+    regexp_replace(only_pattern collate "C", '<1 address>|<0 causes>', '', 'g') ~ '[0-9]';
   -- An error with this pattern contains the longest text between the placeholders. Searching for
   -- that text costs a small fraction of computing the error's pattern.
   pattern_text constant text := case when only_pattern is not null then (
-    select t from regexp_split_to_table(only_pattern collate "C", '#|<1 address>|: <0 causes>') t
+    select t
+    from regexp_split_to_table(only_pattern collate "C", '#|<1 (address|id)>|: <0 causes>') t
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
@@ -34256,9 +34333,7 @@ begin
           offset 0
         ) e (error)
         cross join lateral (
-          select coalesce(
-            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
-          offset 0
+          select coalesce(_masked_error(e.error, by_address, by_status), '') offset 0
         ) p (pattern)
         where strpos(e.error collate "C", pattern_text) > 0) is true)
   from scanned s
@@ -34858,8 +34933,8 @@ Counts dead jobs by their last error, most frequent first.
 
 Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
 died. `pattern` is the message of the last error, with `#` for ids and numbers and `<1 address>` for
-an e-mail address. `job_id` is an example. Rows with a `dead_letter_queue` count the dead letters
-there.
+an e-mail address. A status code stays, as in `HTTP 503`, and an id in its place is `<1 id>`.
+`job_id` is an example. Rows with a `dead_letter_queue` count the dead letters there.
 
 Arguments:
   queue: An origin or a dead-letter queue. Null means all queues.
@@ -35604,25 +35679,14 @@ Example:
   -- 1 | 0
 $comment$;
 
--- _error_pattern: returns the message of an error, with # in place of ids and numbers.
---
--- Notes:  An id is a UUID, a hexadecimal word, or a word with two runs of digits.
---         The result is null if there is no message. It has no trailing white space, which a user
---         could not copy from a table.
---         A dump prints these literals unescaped. They have no carriage return, and no space before
---         a newline, because some tools remove those.
-create or replace function _error_pattern(error text)
+-- _error_group: returns the pattern by which errors are counted.
+create or replace function _error_group(error text)
 returns text
 language sql
 immutable
-return nullif(rtrim(left(regexp_replace(
-  _error_message(error) collate "C",
-  '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
-    '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
-    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
-  '#', 'g'), 200), E' \t' || chr(13)), '');
+return _masked_error(error, by_address => true, by_status => true);
 
-comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
+comment on function _error_group is 'Private: returns the pattern by which errors are counted.';
 
 -- _failed_runs: returns how many runs of a job have failed, with or without using an attempt. A
 -- running attempt counts too.
@@ -35650,21 +35714,6 @@ return case when length(pattern) < longest and pattern = _without_causes(pattern
   else pattern end;
 
 comment on function _unambiguous_pattern is 'Private: returns a pattern with which a filter selects only its own error group.';
-
--- _error_group: returns the pattern of an error, with <1 address> in place of e-mail addresses.
---
--- Notes:  No result of _error_pattern has a digit. A filter can therefore tell <1 address> from the
---         text of an error, and also accept a pattern that spells out an address.
-create or replace function _error_group(error text)
-returns text
-language sql
-immutable
-return case when strpos(error collate "C", '@') = 0 then _error_pattern(error)
-  else replace(_error_pattern(regexp_replace(_error_message(error) collate "C",
-    '(?:[[:alpha:]]+'')?[^][:space:]<>(){},;:="''/@[]+@(?:(?:[^[:space:][:punct:]]|-)+[.])+'
-      '[[:alpha:]]{2,}', chr(1), 'g')), chr(1), '<1 address>') end;
-
-comment on function _error_group is 'Private: returns the pattern of an error, with <1 address> in place of e-mail addresses.';
 
 -- _add_to_series: adds figures to a queue's time series. Their keys are columns of queue_minute.
 --
@@ -52444,6 +52493,17 @@ immutable
 return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
   else least(clock, old_run_at) end;
 
+create or replace function _error_pattern(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(regexp_replace(
+  _error_message(error) collate "C",
+  '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
+  '#', 'g'), 200), E' \t' || chr(13)), '');
+
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
 language plpgsql
@@ -53841,6 +53901,8 @@ comment on function _is_valid_headers is 'Private: returns whether headers are a
 comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
 
 comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
+
+comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
 
 comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 

@@ -145,6 +145,7 @@ begin
     '_maintain_if_due(bigint)',
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
+    '_masked_error(text,boolean,boolean)',
     '_max_cost()',
     '_max_maintenance_pause()',
     '_max_refunded_stops()',

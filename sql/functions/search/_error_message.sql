@@ -1,7 +1,9 @@
 -- _error_message: returns the message of an error, or null if it has none.
 --
 -- Notes:  The message is the first line, or the first unindented line after the heading of a Python
---         traceback. For the form of the literals, see _error_pattern.
+--         traceback.
+--         A dump prints these literals unescaped. They have no carriage return, and no space before
+--         a newline, because some tools remove those.
 create or replace function _error_message(error text)
 returns text
 language sql

@@ -54,10 +54,14 @@ declare
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
+  -- A pattern with # in place of its status codes selects the errors with any codes.
+  by_status constant boolean :=
+    regexp_replace(only_pattern collate "C", '<1 address>|<0 causes>', '', 'g') ~ '[0-9]';
   -- An error with this pattern contains the longest text between the placeholders. Searching for
   -- that text costs a small fraction of computing the error's pattern.
   pattern_text constant text := case when only_pattern is not null then (
-    select t from regexp_split_to_table(only_pattern collate "C", '#|<1 address>|: <0 causes>') t
+    select t
+    from regexp_split_to_table(only_pattern collate "C", '#|<1 (address|id)>|: <0 causes>') t
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
@@ -179,9 +183,7 @@ begin
           offset 0
         ) e (error)
         cross join lateral (
-          select coalesce(
-            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
-          offset 0
+          select coalesce(_masked_error(e.error, by_address, by_status), '') offset 0
         ) p (pattern)
         where strpos(e.error collate "C", pattern_text) > 0) is true)
   from scanned s

@@ -30,8 +30,8 @@ Counts dead jobs by their last error, most frequent first.
 
 Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
 died. `pattern` is the message of the last error, with `#` for ids and numbers and `<1 address>` for
-an e-mail address. `job_id` is an example. Rows with a `dead_letter_queue` count the dead letters
-there.
+an e-mail address. A status code stays, as in `HTTP 503`, and an id in its place is `<1 id>`.
+`job_id` is an example. Rows with a `dead_letter_queue` count the dead letters there.
 
 Arguments:
   queue: An origin or a dead-letter queue. Null means all queues.

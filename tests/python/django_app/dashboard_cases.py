@@ -35,6 +35,7 @@ urlpatterns = [
     path("unslashed", include("pgq_sql.django.urls", namespace="unslashed")),
 ]
 QUEUE, PAUSE = "/jobs/queue?name=mail", "/jobs/queue/pause?name=mail"
+PAUSED = f"{QUEUE}&outcome=1+queue+paused"
 FORM = "application/x-www-form-urlencoded"
 
 
@@ -111,7 +112,7 @@ class DashboardTests(TestCase):
         with options(READ_ONLY=True):
             assert "read-only" in self.client.post(PAUSE, form, FORM).text
         assert not self.queues.resume_queue("mail")
-        assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
+        assert self.client.post(PAUSE, form, FORM)["Location"] == PAUSED
         assert self.queues.resume_queue("mail")
 
     def test_permissions_separate_viewing_from_changing(self):
@@ -127,7 +128,7 @@ class DashboardTests(TestCase):
         assert self.client.get(QUEUE).status_code == 200
         assert self.client.post(PAUSE, form, FORM).status_code == 403
         grant("change_job")
-        assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
+        assert self.client.post(PAUSE, form, FORM)["Location"] == PAUSED
         assert self.queues.resume_queue("mail")
 
     def test_a_named_limit_is_paused_with_the_permission_to_change(self):
@@ -235,7 +236,7 @@ class DashboardTests(TestCase):
             cookie = page.cookies["pgq_csrf"]
             assert (cookie["path"], cookie["secure"]) == ("/site/jobs", True)
             done = await post(PAUSE, form_of(page), FORM, headers=headers)
-            assert done["Location"] == f"/site{QUEUE}"
+            assert done["Location"] == f"/site{PAUSED}"
             assert self.queues.resume_queue("mail")
 
     def test_payloads_can_be_hidden(self):

@@ -31,7 +31,7 @@ def test_retrying_jobs_are_listed_grouped_and_promoted(client, conn, database):
     listed, grouped, _ = run_commands(database, RETRIES)
 
     assert all(error in listed for error in errors)
-    assert "HTTP Error #" in grouped
+    assert "HTTP Error 502" in grouped
     assert [client.get_job(job_id).state for job_id in ids] == ["ready", "scheduled"]
 
 
@@ -52,7 +52,7 @@ def test_dead_jobs_are_listed_grouped_and_redriven(client, database):
     listed, grouped, shown, *_ = run_commands(database, DEAD)
 
     assert "HTTP 502" in listed
-    assert "HTTP #" in grouped
+    assert "HTTP 502" in grouped
     assert "HTTP 502" in shown
     assert client.get_job(job_id).state == "ready"
 

@@ -12,7 +12,7 @@ from starlette.testclient import TestClient
 from pgq_sql.web import create_app
 from support.integrations.web import all_pages, submit
 
-ERRORS = ["status 503"] * 3 + ["status 41", "status 410", "status 410", "refused"]
+ERRORS = ["shelf 503"] * 3 + ["shelf 41", "shelf 410", "shelf 410", "refused"]
 
 
 def opened(dsn, **options):
@@ -53,17 +53,17 @@ def test_change_one_variant(page, url, client, state, has_letters, label, button
     fail(client, "q", ERRORS, state)
     counts, errors = page.locator("td[data-label=Jobs]"), page.locator("a.failure")
     page.goto(f"{url}/{state}")
-    expect(errors).to_have_text(["status #", "refused"])
+    expect(errors).to_have_text(["shelf #", "refused"])
     expect(counts).to_have_text(["6", "1"])
     page.get_by_text("Show variants").click()
-    expect(errors).to_have_text(["status 503", "status 410", "status 41"])
+    expect(errors).to_have_text(["shelf 503", "shelf 410", "shelf 41"])
     expect(counts).to_have_text(["3", "2", "1"])
     variants = page.url
     page.locator("tbody tr").last.get_by_text(label).click()
     page.get_by_role("button", name=button).click()
     page.locator("#outcomes").wait_for()
     page.goto(variants)
-    expect(errors).to_have_text(["status 503", "status 410"])
+    expect(errors).to_have_text(["shelf 503", "shelf 410"])
     expect(counts).to_have_text(["3", "2"])
 
 
@@ -87,8 +87,8 @@ def test_a_row_of_letters_leaves_other_errors_and_queues(database, client, hide_
 
 def test_the_dead_jobs_of_a_dropped_queue_have_no_broken_link(database, client):
     client.create_queue("old")
-    fail(client, "old", ["status 503"])
-    fail(client, "q", ["status 410"])
+    fail(client, "old", ["shelf 503"])
+    fail(client, "q", ["shelf 410"])
     client.drop_queue("old", force=True)
     with opened(database) as web:
         for path in ("/dead", "/jobs?state=dead"):
@@ -97,20 +97,20 @@ def test_the_dead_jobs_of_a_dropped_queue_have_no_broken_link(database, client):
             for link in links(page, ""):
                 assert link.startswith(("#", "?")) or web.get(link).status_code == 200, link
         variants = [rows(web.get(link)) for link in links(web.get("/dead"), "Show variants")]
-    assert variants == [[(1, "status 410")], [(1, "status 503")]]
+    assert variants == [[(1, "shelf 410")], [(1, "shelf 503")]]
 
 
 def test_variants_reject_a_condition_that_their_actions_would_ignore(database, client):
     fail(client, "q", ERRORS)
     with opened(database) as web:
-        assert web.get("/dead?error_pattern=status+%23&task=send").status_code == 400
+        assert web.get("/dead?error_pattern=shelf+%23&task=send").status_code == 400
 
 
 @pytest.mark.parametrize(("state", "function"), [("retrying", "retry"), ("dead", "dead_letter")])
 def test_variants_through_a_router(cluster, state, function):
     cluster.place("far", 1)
     with psycopg.connect(cluster.shards[1], autocommit=True) as conn:
-        for error in ("status 503", "status 503", "status 410"):
+        for error in ("shelf 503", "shelf 503", "shelf 410"):
             conn.execute("select pgq_sql.enqueue('far', '0')")
             delay = ", delay => '1 h'" if state == "retrying" else ""
             conn.execute(
@@ -120,7 +120,7 @@ def test_variants_through_a_router(cluster, state, function):
             )
     with opened(cluster.dsn) as web:
         page = web.get(*links(web.get(f"/{state}"), "Show variants"))
-    assert rows(page) == [(2, "status 503"), (1, "status 410")]
+    assert rows(page) == [(2, "shelf 503"), (1, "shelf 410")]
 
 
 def test_similar_retrying_jobs_are_the_first_tab(page, url, client):

@@ -125,6 +125,22 @@ def test_a_silent_worker_links_to_the_jobs_that_it_held(web, client, conn):
     assert "No jobs found" in web.get("/worker?name=unknown").text
 
 
+def test_a_restarted_worker_does_not_add_its_jobs_to_those_of_the_killed_one(web, client, conn):
+    def listed():
+        page = web.get("/worker?name=victim").text
+        return [int(found) for found in re.findall(r'id="job-(\d+)"', page)]
+
+    client.alter_queue("q", visibility_timeout=HOUR)
+    client.enqueue_many("q", range(3))
+    client.report_worker("victim", ["q"], instance="killed")
+    held = [job.job_id for job in client.claim("q", "victim")]
+    advance(conn, 60)
+    client.claim("q", "victim")  # a worker claims before its first report
+    client.report_worker("victim", ["q"], instance="restarted")
+    client.claim("q", "victim")
+    assert listed() == held
+
+
 def test_the_held_jobs_of_each_shard_are_listed_through_a_router(cluster):
     held = []
     for shard, queue in enumerate(("near", "far")):

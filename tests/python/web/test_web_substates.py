@@ -60,8 +60,8 @@ def test_act_on_the_jobs_with_one_error(web, client, database):
     page = web.get("/retrying")
     assert "no &lt;user&gt; #" in page.text
     assert [all_pages(web, link) for link in links(page, "Find similar")] == [[2, 1], [4], [3]]
-    result = submit(web, web.get(links(page, "Retry now")[0]), "Retry 2 jobs now")
-    assert "2 jobs now due for a retry." in result.text
+    result = submit(web, web.get(links(page, "Promote")[0]), "Promote 2 jobs")
+    assert "2 jobs promoted." in result.text
     submit(web, web.get(links(page, "Cancel")[1]), "Cancel 1 job")
     assert all_pages(web, "/jobs?state=ready") == [2, 1]
     assert all_pages(web, "/jobs?state=scheduled") == [7, 6, 5, 3]

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(43);
+select plan(61);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -93,7 +93,7 @@ select results_eq($$ select sum(count), bool_or(exact) from count_dead_by_error(
   'values (2.0, false)', 'up to the bound');
 select is((select sum(count) from count_dead_by_error(name)), n, 'selected by queue ' || name)
 from (values ('from', 2.0), ('dlq', 2), ('other', null)) v (name, n);
-select is(_error_pattern(error), pattern, 'pattern ' || pattern)
+select is(_error_group(error), pattern, 'pattern ' || pattern)
 from (values
   (E'KeyError: 17\n  File "a.py"', 'KeyError: #'),
   (E'Traceback (most recent call last):\n  File "a.py"\n    f()\nKeyError: 5\n', 'KeyError: #'),
@@ -104,6 +104,24 @@ from (values
   ('10.0.0.1:5432 after 1.5s', '#:# after #s'),
   ('user42', 'user#'),
   ('S3UploadError', 'S#UploadError'),
+  ('HTTP 500 for order 410', 'HTTP 500 for order #'),
+  ('HTTP/1.1 503 after 2 tries', 'HTTP/# 503 after # tries'),
+  ('HTTPError: 503 Server Error:  for url: http://10.0.0.1/7', 'HTTPError: 503 Server Error:  for url: http://#/#'),
+  ('Server error ''502 Bad Gateway''', 'Server error ''502 Bad Gateway'''),
+  ('ClientResponseError: 429, url=/1', 'ClientResponseError: 429, url=/#'),
+  ('Error code: 429 - {"code": 8}', 'Error code: 429 - {"code": 8}'),
+  ('status_code=404 exit status 137', 'status_code=404 exit status 137'),
+  ('An error occurred (404) in 3 s', 'An error occurred (404) in # s'),
+  ('the API returned 410 for 12', 'the API returned 410 for #'),
+  ('query returned 410 rows', 'query returned # rows'),
+  ('SMTP 10.0.0.1:25', 'SMTP <1 id>:#'),
+  ('no status 1234567', 'no status <1 id>'),
+  ('KeyError: 404 in zip code 123', 'KeyError: # in zip code #'),
+  ('HTTP 503 (request req_abcdefghijklmn)', 'HTTP 503 (request req_#)'),
+  ('x-amz-request-id: QWERTYuiop/asdf+gh=', 'x-amz-request-id: #'),
+  ('request id missing', 'request id missing'),
+  ('no customer cus_NffrFeUfNVxHib', 'no customer cus_#'),
+  ('no user_notifications or fk_OrdersCustomerId', 'no user_notifications or fk_OrdersCustomerId'),
   ('bad feed é', 'bad feed é'),
   (E'\nlate', 'late')) v (error, pattern);
 select throws_ok('select ' || call, code::char(5), null, call)

@@ -50,6 +50,8 @@ _MESSAGES = {
     "step reopened": "The step was reopened, and gets new attempts in the job's next run{ids}.",
     "step not failed": "Nothing was changed: the step has no failed attempts{ids}.",
     "limits changed": "The limits were changed.",
+    "queue paused": "The queue was paused.",
+    "queue resumed": "The queue was resumed.",
     "group paused": "The group was paused.",
     "pause not extended": "Nothing was changed: the group is already paused for at least as long.",
     "queue pause not extended": (
@@ -66,10 +68,9 @@ _MESSAGES = {
     "schedule resumed": "The schedule was resumed.",
     "schedule deleted": "The schedule was deleted.",
     "schedule not dormant": "Nothing was changed: the schedule is declared again, or is gone.",
+    "listed": "The list follows the last {jobs}.",
     "no change": "Nothing was changed.",
 }
-_RETRYING_MESSAGES = _MESSAGES | {"promoted": "{jobs} now due for a retry."}
-"""For retrying jobs, the button of a promotion is "Retry now"."""
 
 
 @dataclass(frozen=True)
@@ -80,10 +81,13 @@ class Result:
     outcomes: Sequence[Outcome]
     path: str
     parameters: Mapping[str, object] = field(default_factory=dict)
+    note: str | None = None
+    """A summary that concerns the page and not the action, so the log omits it."""
 
     def shown(self) -> list[str]:
         """Return the summaries of the outcomes that have a message."""
-        return summaries(one for one in self.outcomes if one[0] in _MESSAGES)
+        texts = summaries(one for one in self.outcomes if one[0] in _MESSAGES)
+        return [*texts, self.note] if self.note else texts
 
 
 def unchanged_in(state: str) -> str:
@@ -102,15 +106,11 @@ def summaries(outcomes: Iterable[Outcome], named: int = _NAMED) -> list[str]:
     ]
 
 
-def messages(texts: Iterable[str], state: str | None = None) -> Iterator[str]:
-    """Turn summaries into sentences. Ignore other text, so that a link cannot supply a message.
-
-    `state` is that of the jobs which the page lists.
-    """
-    sentences = _RETRYING_MESSAGES if state == "retrying" else _MESSAGES
+def messages(texts: Iterable[str]) -> Iterator[str]:
+    """Turn summaries into sentences. Ignore other text, so that a link cannot supply a message."""
     for text in texts:
         found = re.fullmatch(r"([0-9]{1,9}) ([a-z ]+)((?: #[0-9]{1,19})*)", text)
         if found and found[2] in _MESSAGES:
             count, ids = int(found[1]), found[3].split()
             named = f" ({', '.join(ids)}{', …' if count > len(ids) else ''})" if ids else ""
-            yield sentences[found[2]].format(jobs=jobs(count), ids=named)
+            yield _MESSAGES[found[2]].format(jobs=jobs(count), ids=named)

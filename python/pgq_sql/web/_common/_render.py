@@ -54,7 +54,7 @@ def render(
 
     If `starts_live` is false, the user must first turn that on.
     """
-    outcomes = messages(request.query_params.getlist("outcome"), request.query_params.get("state"))
+    outcomes = messages(request.query_params.getlist("outcome"))
     page = _TEMPLATES.get_template(f"{template}.html").render(
         values,
         request=request,

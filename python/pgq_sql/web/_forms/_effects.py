@@ -43,8 +43,6 @@ def effects_of(
     if name == "cancel":
         return _of_cancel(request, ids)
     button = f"{name.capitalize()} {jobs(len(ids))}"
-    if name == "promote" and request.query_params.get("state") == "retrying":
-        button = f"Retry {jobs(len(ids))} now"
     warnings = [JOB_ACTIONS[name].warning, follow_up_warning(request, name, ids)]
     if name == "discard":
         warnings.append(_group_warning(request, ids))

@@ -10,10 +10,24 @@ from .._common._render import render
 
 # A job has the worker's lease until a sweep recovers it. After that, only its error history names
 # the worker, with one of the two errors that the SQL function _expiry_errors writes.
+# A lease names only the label. If a live worker has it too, a current lease may be that worker's,
+# unless it began before the other's last report or well before the live one's first.
 _HELD = """(
+  with shared as materialized (
+    select greatest(e.last_seen_at, l.first_seen_at - interval '10 seconds') as since
+    from (
+      select max(last_seen_at) as last_seen_at from {schema}.workers
+      where worker = %(name)s::text and state in ('silent', 'stopped') having count(*) > 0
+    ) e, (
+      select min(first_seen_at) as first_seen_at from {schema}.workers
+      where worker = %(name)s::text and state in ('live', 'stalled') having count(*) > 0
+    ) l
+  )
   select job_id, queue, attempt, lease_until as lease_end, false as recovered
   from {schema}.jobs
   where worker = %(name)s::text and lease_until is not null
+    and (state <> 'running' or not exists (
+      select from shared where ({schema}.get_started_at(job_id) <= since) is not true))
   union all
   select job_id, queue, attempt, failed_at, true
   from {schema}.job_errors

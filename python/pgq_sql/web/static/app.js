@@ -79,9 +79,15 @@ function updateMain(fresh) {
 // Returns the reason why the page could not be refreshed, or an empty string.
 async function refresh() {
   const response = await fetch(location.href, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  const text = await response.text();
+  const page = new DOMParser().parseFromString(text, "text/html");
   const main = page.querySelector("#banner ~ main");
   if (!main && response.redirected) return "You are logged out. Reload the page to log in.";
+  if (!main && [401, 403].includes(response.status)) {
+    // The dashboard's own refusals are plain text, and say how to get access.
+    const isPlain = response.headers.get("content-type")?.startsWith("text/plain");
+    return `This page has lost its access. ${isPlain ? text.slice(0, 200) : "Reload it to log in."}`;
+  }
   if (!main || !(response.ok || response.status === 404)) {
     const problem = page.querySelector("#banner:not(:empty), #problem");
     return problem?.textContent ?? `The dashboard returned status ${response.status}.`;

@@ -125,8 +125,8 @@ class Browser:
     def retry_rare_cause(self):
         rare = self.known.causes["retrying"][-1]
         self.page.goto("/retrying")
-        with timed(self.stage, "Retry now"):
-            self._click(self._button("Retry now…", rare))
-        with timed(self.stage, "confirming Retry now"):
-            self._click(self.page.get_by_role("button", name=f"Retry {rare.jobs} jobs now"))
-        check_jobs_run(self.stage, "Retry now", rare)
+        with timed(self.stage, "Promote"):
+            self._click(self._button("Promote…", rare))
+        with timed(self.stage, "confirming Promote"):
+            self._click(self.page.get_by_role("button", name=f"Promote {rare.jobs} jobs"))
+        check_jobs_run(self.stage, "Promote", rare)
