@@ -1,4 +1,4 @@
--- discarded_job: the jobs that have left dead_job, or have left history early, and have side rows.
+-- discarded_job: the jobs that have left dead_job, or history early, and may have side rows.
 --
 -- Sweeps do not check the side rows of a dead job, and check those of a done job only when its
 -- history expires. A redrive keeps these rows. A deletion skips those that are locked, and may not

@@ -7306,7 +7306,7 @@ language sql
 stable
 as $$
   select coalesce(
-    -- Whatever deletes the row of dead_job calls _record_discarded_jobs, which resumes the checks.
+    -- A job that leaves dead_job appears in discarded_job, which resumes the checks.
     (select timestamptz 'infinity' from dead_job d where d.id = _next_side_row_check.job_id),
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
     -- restored. A discard misses an external id that a concurrent producer gives the job through
@@ -8807,7 +8807,8 @@ begin
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
-  perform _record_discarded_jobs(ids);
+  -- Unlike _record_discarded_jobs, this looks for no side rows, since most dead jobs have some.
+  insert into discarded_job (job_id) select unnest(ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);

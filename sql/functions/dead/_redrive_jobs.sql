@@ -98,7 +98,8 @@ begin
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
-  perform _record_discarded_jobs(ids);
+  -- Unlike _record_discarded_jobs, this looks for no side rows, since most dead jobs have some.
+  insert into discarded_job (job_id) select unnest(ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);

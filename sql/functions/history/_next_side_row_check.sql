@@ -13,7 +13,7 @@ language sql
 stable
 as $$
   select coalesce(
-    -- Whatever deletes the row of dead_job calls _record_discarded_jobs, which resumes the checks.
+    -- A job that leaves dead_job appears in discarded_job, which resumes the checks.
     (select timestamptz 'infinity' from dead_job d where d.id = _next_side_row_check.job_id),
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
     -- restored. A discard misses an external id that a concurrent producer gives the job through

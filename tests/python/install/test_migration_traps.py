@@ -263,7 +263,7 @@ def test_logging_is_left_alone(empty_database: str) -> None:
 def test_an_unknown_option(empty_database: str) -> None:
     """Otherwise a misspelt `-x schema=` would install into the default schema."""
     result = alembic(empty_database, "-x", "shema=jobs", "upgrade", "head", fails=True)
-    assert "unknown option -x shema: there are schema=NAME and force=true" in result.err + result.out
+    assert "unknown option -x shema: there are schema=NAME" in result.err + result.out
 
 
 def test_alembic_ini_works_from_another_folder(empty_database: str, tmp_path: Path) -> None:

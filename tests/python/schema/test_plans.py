@@ -100,6 +100,8 @@ ROW_LIMITS = {
 10,000, and both pass running jobs. doctor reads 1,000 jobs per lane, and list_jobs reads a page of
 ids."""
 PAGE_LIMITS = {
+    # It looks for the remaining side rows of each job in every side table.
+    "discard_dead of a queue": 700,
     "claim": 2000,
     "redrive_queue": 1500,
     "claim from groups": 60_000,
