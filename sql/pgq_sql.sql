@@ -252,7 +252,8 @@ set local pgq_install.added_functions = '{
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
 "_await_predecessor(bigint,bigint)", "_awaits_commit(queue)",
-"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
+"_backlog(bigint,integer,timestamp with time zone)",
+"_backlog_advice(bigint,timestamp with time zone)", "_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_clock(timestamp with time zone)",
@@ -408,13 +409,14 @@ set local pgq_install.added_functions = '{
 "_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
 "_holder_lookahead()", "_holders_in_group(bigint,text,timestamp with time zone)",
-"_id_as_number(jsonb)", "_idle_capacity(jsonb,text[])", "_idle_lock_key(bigint)",
-"_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
-"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_limits()",
-"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
-"_import_pause_note()", "_import_queues()", "_import_schedule_records()",
-"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
-"_index_findings()", "_index_repair(text,text,text,text)", "_index_unused_history()",
+"_holding_limits(queue,timestamp with time zone)", "_id_as_number(jsonb)",
+"_idle_capacity(jsonb,text[])", "_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)",
+"_import_committed()", "_import_expired_leases()", "_import_external_ids()",
+"_import_groups(bigint[])", "_import_keys()", "_import_limits()", "_import_lines_read()",
+"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
+"_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
+"_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
+"_index_repair(text,text,text,text)", "_index_unused_history()",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -523,8 +525,8 @@ set local pgq_install.added_functions = '{
 "_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)",
-"_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
-"_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
+"_order_candidates(bigint[],tid[],boolean)", "_outage(queue,timestamp with time zone)",
+"_outbox_attempts()", "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
 "_own_place(bigint,text[],timestamp with time zone)", "_own_run_at(job)",
 "_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
@@ -590,12 +592,13 @@ set local pgq_install.added_functions = '{
 "_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
 "_replace_job(job,queue,job_request)", "_replacement_committed()",
 "_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
-"_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])", "_requeue_parents(job[])",
-"_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
-"_require_limits(text[])", "_require_live_jobs(bigint[])", "_require_read_committed(text)",
-"_required_privileges()", "_reserve_key(bigint,text,boolean,boolean)",
-"_reserve_keys(bigint,text[],boolean,boolean)", "_reserve_outbox_keys(queue,jsonb[])",
-"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_reported_until(text)", "_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])",
+"_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
+"_require_group_key(text)", "_require_limits(text[])", "_require_live_jobs(bigint[])",
+"_require_read_committed(text)", "_required_privileges()",
+"_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
+"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
+"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_resolve_schedule(text)", "_restart_period(declared_schedule,boolean,timestamp with time zone)",
 "_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
@@ -717,12 +720,13 @@ set local pgq_install.added_functions = '{
 "alter_group_limits(text,text,integer,integer,interval,text[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "apply_task_options(bigint[],bigint[],jsonb)",
-"begin_action(text)", "begin_step(bigint,bigint)", "blocked_groups()", "cancel(bigint,boolean)",
-"cancel_tree(bigint)", "change_jobs(text,jsonb,text,integer,boolean,boolean)",
-"child_counts(bigint[])", "child_results(bigint)", "claim(text,text,integer,interval)",
-"claim_delay_ms(text,integer)", "claim_group(text,text,integer,interval)",
-"count_children(bigint[])", "count_dead_by_error(text,integer)", "count_dead_letters(text,integer)",
-"count_jobs(text,text)", "count_matching(jsonb,integer)", "count_matching_by_error(jsonb,integer)",
+"backlog_limits()", "begin_action(text)", "begin_step(bigint,bigint)", "blocked_groups()",
+"cancel(bigint,boolean)", "cancel_tree(bigint)",
+"change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
+"child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
+"claim_group(text,text,integer,interval)", "count_children(bigint[])",
+"count_dead_by_error(text,integer)", "count_dead_letters(text,integer)", "count_jobs(text,text)",
+"count_matching(jsonb,integer)", "count_matching_by_error(jsonb,integer)",
 "count_retrying_by_error(jsonb,integer)", "count_substates(text,integer)", "crashing_jobs()",
 "create_limit(text,bigint,interval)",
 "create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
@@ -2933,6 +2937,8 @@ create table queue_minute (
   max_run_seconds double precision,
   backlog bigint,
   oldest_ready interval,
+  completed_at timestamptz,
+  retried_since bigint not null default 0,
   primary key (minute, queue_id, xact)
 ) with (fillfactor = 80);
 
@@ -2952,6 +2958,8 @@ comment on column queue_minute.run_seconds is 'Sum of the run times.';
 comment on column queue_minute.max_run_seconds is 'Longest run time.';
 comment on column queue_minute.backlog is 'Ready jobs in the sample.';
 comment on column queue_minute.oldest_ready is 'Age of the oldest ready job in the sample.';
+comment on column queue_minute.completed_at is 'Time of the last report of an acked job, or null.';
+comment on column queue_minute.retried_since is 'The part of retried that came after that report.';
 
 -- task_minute: what workers have reported for each task, for the minutes in which it ran.
 --
@@ -4899,6 +4907,7 @@ begin
     '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
     '_apply_definition(declared_schedule,schedule_definition)',
     '_await_predecessor(bigint,bigint)',
+    '_backlog_advice(bigint,timestamp with time zone)',
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_begin_move()',
@@ -4974,6 +4983,7 @@ begin
     '_history_indexes()',
     '_history_partitions()',
     '_holders_in_group(bigint,text,timestamp with time zone)',
+    '_holding_limits(queue,timestamp with time zone)',
     '_idle_capacity(jsonb,text[])',
     '_import_limits()',
     '_import_pause_note()',
@@ -5040,6 +5050,7 @@ begin
     '_notify_of_tick(schedule)',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_outage(queue,timestamp with time zone)',
     '_own_place(bigint,text[],timestamp with time zone)',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
@@ -5077,6 +5088,7 @@ begin
     '_relation_classes()',
     '_release_advice_lock()',
     '_release_ticks(text)',
+    '_reported_until(text)',
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
@@ -5145,6 +5157,7 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'apply_task_options(bigint[],bigint[],jsonb)',
+    'backlog_limits()',
     'begin_action(text)',
     'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
@@ -5965,6 +5978,7 @@ as $$
       ('count_children', 'function', '{observer,admin}', '0014', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('backlog_limits', 'function', '{observer,admin}', '0014', 'custom'),
       ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
@@ -35754,6 +35768,10 @@ begin
   update queue_minute m
   set completed = m.completed + coalesce(figures['completed']::bigint, 0),
     retried = m.retried + coalesce(figures['retried']::bigint, 0),
+    completed_at = case when figures['completed']::bigint > 0
+      then greatest(m.completed_at, clock) else m.completed_at end,
+    retried_since = case when figures['completed']::bigint > 0 then 0
+      else m.retried_since + coalesce(figures['retried']::bigint, 0) end,
     dead = m.dead + coalesce(figures['dead']::bigint, 0),
     waits = m.waits + coalesce(figures['waits']::bigint, 0),
     wait_seconds = m.wait_seconds + coalesce(round(figures['wait_seconds']::numeric, 9), 0),
@@ -45791,35 +45809,136 @@ end;
 
 comment on function _maintain_if_due is 'Private: runs the maintenance of a claim''s queue, unless it is not due or another session runs it. It returns null if it has done nothing, and otherwise whether the claim may proceed.';
 
--- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
+-- _holding_limits: returns the limits and pauses that hold back a queue's jobs, the widest first.
+-- `is_cause` is false for a group whose limit does not explain the queue's oldest ready job.
 --
--- Notes:  The planner inlines this function, so the caller's settings apply.
-create or replace function _backlog_hint(queue_id bigint, usual text)
-returns setof text
-language sql
+-- Notes:  A limit that sets the pace has room for a moment before each claim, so _explain_limits
+--         would miss it in some calls. A rate therefore counts if four fifths of it were used
+--         within the last second, or the last five while a worker has a free slot.
+--         It examines the groups of each lane's first 250 due jobs and of 250 postponed jobs.
+create or replace function _holding_limits(target queue, clock timestamptz)
+returns table (reason text, detail text, remedy text, is_cause boolean)
+language plpgsql
 stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
-  select case
-    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
-    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
-      'purge_queue.'
-    when _is_paused(target.id, target.paused)
-    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
-    when coalesce(target.max_running, target.rate_limit) is not null
-      and exists (select from _explain_limits(target, _now()))
-    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
-      'the limit with alter_queue, or enqueue fewer jobs.'
-    else coalesce((
-      select format('More workers do not help, because %s. %s', e.detail, case e.reason
-        when 'limit paused' then 'If the reason for that has ended, resume it with pause_limit.'
-        else 'Raise the limit with set_limit, or enqueue fewer jobs.' end)
-      from _explain_named_limits(target.id, null, _now()) e
-      limit 1), usual) end
-  from queue target
-  where target.id = queue_id and target.current
+declare
+  has_free_worker boolean;
+  lately timestamptz;
+  share constant numeric := 0.8;
+  state throttle;
+begin
+  if _is_paused(target.id, target.paused) then
+    return query select 'paused', 'the queue is paused',
+      'If the reason for that has ended, call resume_queue.', true;
+  end if;
+  if coalesce(target.max_running, target.rate_limit) is null
+    and not exists (select from _queue_limits(target.id))
+    and not (select * from _has_group_limits(target.id))
+  then
+    return;
+  end if;
+  has_free_worker := exists (
+    select from workers w
+    where w.state = 'live' and w.running < w.concurrency and _serves_queue(w.queues, target.name));
+  lately := clock - case when has_free_worker then interval '5 seconds' else '1 second' end;
+
+  return query
+  select v.reason, format('limit "%s" of %s per %s %s', n.name, l.amount, l.per, v.state)
+    collate "default", v.remedy, true
+  from _queue_limits(target.id) u (names)
+  cross join unnest(u.names) n (name)
+  cross join lateral _limit_state(n.name, lately) l
+  cross join lateral (
+    select 'limit paused', 'is paused',
+      'If the reason for that has ended, resume it with pause_limit.'
+    where l.paused_until > clock
+    union all
+    select 'named limit', 'is reached', 'Raise the limit with set_limit, or enqueue fewer jobs.'
+    -- An expensive job can wait in line while much of the limit is unused.
+    where l.used >= share * l.amount or (
+      select l.used + sum(p.cost) > l.amount and bool_or(p.queue_id = target.id)
+      from unnest(l.line) p)
+    limit 1
+  ) v (reason, state, remedy)
+  order by v.reason, n.name;
+
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+    return query
+    select 'rate limit',
+      format('the rate_limit of %s per %s is reached', target.rate_limit, target.rate_interval),
+      'Raise the limit with alter_queue, or enqueue fewer jobs.', true
+    from _last_excess_start(
+      state.counted_until, state.counted, ceil(share * target.rate_limit)::bigint - 1) e (until)
+    where e.until + coalesce(target.rate_interval - state.counted_for, '0') > lately
+    union all
+    select 'max running', format('the max_running of %s is reached', target.max_running),
+      'Raise the limit with alter_queue, or enqueue fewer jobs.', true
+    where exists (select from _explain_limits(target, clock) e where e.reason = 'max running')
+      -- The last claim reached the limit, and a consumer is about to replace the job that ended.
+      or cardinality(state.job_ids) >= target.max_running and (has_free_worker or exists (
+        select from mark m
+        where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+          and m.busy and m.made_at > lately));
+  end if;
+
+  if (select * from _has_group_limits(target.id)) then
+    return query
+    with waiting as (
+      select j.key, min(j.since) as since
+      from (
+        select d.group_key, d.run_at
+        from _queue_lanes(target.id, clock) l
+        cross join _first_jobs(l.id, l.tail, clock, _lane_sample_size()) d
+        where d.lease_until is null
+        union all
+        select p.group_key, null
+        from (
+          select * from postponed_job x where x.queue_id = target.id
+          order by x.group_key, x.run_at, x.job_id
+          limit _lane_sample_size()
+        ) p
+        -- The row of a postponed job can outlast the job.
+        where exists (
+          select from job x
+          where x.id = p.job_id and x.run_at = p.run_at and x.lease_until is null offset 0)
+      ) j (key, since)
+      group by j.key
+    ), judged as (
+      select w.key, w.since, l.rate_limit, l.rate_interval, l.paused_until > clock as paused,
+        w.key is not null and l.paused_until is null
+          and l.allowance <= (1 - share) * l.rate_limit as reached,
+        -- The jobs of a group that is held at this moment are not ready.
+        row_number() over (order by n.held_until is not null and w.key is not null, w.since) = 1
+          as is_oldest
+      from waiting w
+      cross join lateral _group_limits(target, w.key, lately) l
+      cross join lateral _group_limits(target, w.key, clock) n
+    )
+    select case when g.paused then 'group paused' else 'group rate limit' end,
+      concat(
+        case when g.paused then format('group "%s" is paused', left(g.key, 200))
+          else format('the rate of %s per %s of group "%s" is reached',
+            g.rate_limit, g.rate_interval, left(g.key, 200)) end,
+        ' (' || nullif(count(*) over (partition by g.paused is true), 1) || ' or more groups)'
+      ) collate "default",
+      case when g.paused then 'If the reason for that has ended, call resume_group.'
+        else 'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.' end,
+      g.is_oldest
+    from judged g
+    where g.paused or g.reached
+    order by g.is_oldest desc, g.since, g.key
+    limit 1;
+  end if;
+end
 $$;
 
-comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
+comment on function _holding_limits is 'Private: returns the limits and pauses that hold back a queue''s jobs, the widest first. `is_cause` is false for a group whose limit does not explain the queue''s oldest ready job.';
 
 -- _crash_findings: returns doctor's findings about jobs that keep crashing.
 create or replace function _crash_findings()
@@ -46138,7 +46257,11 @@ as $$
     group by p.group_key
   ) g
   where case when (select * from _has_group_limits((target).id))
-    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    -- A group that runs at its rate is not held for a moment before each claim. A pause
+    -- counts only until its end.
+    then (
+      select s.held_until is null or s.held_until <= clock and s.held_until = s.paused_until
+      from _group_limits(target, g.group_key, clock - interval '1 second') s)
     else true end
 $$;
 
@@ -46678,6 +46801,125 @@ $$;
 
 comment on function _old_xid_age is 'Private: returns the age from which a transaction id counts as holding back vacuum.';
 
+-- _outage: returns one row if a queue's jobs are failing and its workers report no success.
+-- `duration` is a lower bound of the time without a success.
+--
+-- Notes:  It examines the same jobs as _job_findings. The series has no older success than a day,
+--         so jobs that began to fail before then do not count.
+create or replace function _outage(target queue, clock timestamptz)
+returns table (jobs bigint, example bigint, duration interval)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest_start constant timestamptz := clock - interval '30 seconds';
+  reported_until constant timestamptz := (select * from _reported_until(target.name));
+  failing record;
+  success_at timestamptz;
+  reported record;
+begin
+  -- The last condition saves the scan in a queue that is busy and healthy.
+  if reported_until is null or _is_paused(target.id, target.paused) or exists (
+    select from queue_minute m
+    where m.minute = date_bin('1 minute', clock, 'epoch') and m.queue_id = target.id
+      and m.completed_at > latest_start)
+  then
+    return;
+  end if;
+
+  -- 1. Find the failing jobs, when each failed first and last, and the sequence that it holds.
+  select array_agg(j.id) as ids, array_agg(f.first_at) as first_at, array_agg(f.last_at) as last_at,
+    array_agg(j.group_key) as keys, min(f.first_at) as since
+  into failing
+  from _queue_lanes(target.id, clock) l
+  cross join lateral (
+    select s.id from _first_jobs(l.id, l.tail, clock, _lane_sample_size()) s where s.token > 0
+    union
+    select s.id from _first_jobs(l.id, clock, '294276-01-01Z', _lane_sample_size()) s
+    where s.token > 0
+    union
+    select s.id
+    from (
+      select r.id, r.token from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at between l.tail and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) s
+    where s.token > 0
+  ) seen
+  cross join lateral (
+    select x.id, case when x.turn = _turn_holds_slot() then x.group_key end as group_key,
+      _failed_runs(x.id, x.attempt, x.last_error) - (x.lease_until is not null)::integer as failures
+    from job x
+    where x.id = seen.id and x.last_error is not null
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(x.max_attempts, x.headers)
+      -- A running job may have recovered from one failure, and simply take long.
+      and case when x.lease_until is null then _substate(x.id, clock) = 'retrying'
+        else _failed_runs(x.id, x.attempt, x.last_error) >= _failure_threshold() end
+      and not _is_stop_announced(x.id, x.token)
+    offset 0
+  ) j
+  cross join lateral (
+    select min(e.failed_at) as first_at, max(e.failed_at) as last_at
+    from _latest_failures(j.id, j.failures) e
+  ) f
+  where f.first_at > clock - interval '24 hours';
+  if coalesce(cardinality(failing.ids), 0) < 3 then
+    return;
+  end if;
+
+  -- 2. Find the last success. One that precedes all these failures and latest_start has no effect.
+  for ago in 0..ceil(extract(epoch from clock - least(failing.since, latest_start)) / 60) loop
+    -- Release 0013 recorded only the minute.
+    select max(coalesce(m.completed_at, m.minute + interval '1 minute')) into success_at
+    from queue_minute m
+    where m.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+      and m.queue_id = target.id and m.completed > 0;
+    exit when success_at is not null;
+  end loop;
+  if success_at > latest_start then
+    return;
+  end if;
+  -- Count the successes around the last one, and the recent failures after it.
+  select coalesce(sum(m.completed), 0) as completed,
+    sum(m.retried_since) filter (where (m.minute + '1 minute' <= success_at) is not true) as retried
+  into reported
+  from (
+    select date_bin('1 minute', t.at, 'epoch')
+    from unnest(array[clock, clock - '1 minute'::interval,
+      success_at, success_at - '1 minute'::interval]) t (at)
+    group by 1
+  ) g (minute)
+  cross join lateral (
+    select * from queue_minute x where x.minute = g.minute and x.queue_id = target.id offset 0) m;
+  success_at := coalesce(success_at, '-infinity');
+
+  -- 3. Judge the jobs that began to fail around that success or later. A report follows its
+  -- successes by some seconds, in which the first jobs of all sequences can fail.
+  return query
+  select count(*), min(j.id), clock - least(greatest(success_at, min(j.first_at)), latest_start)
+  from unnest(failing.ids, failing.first_at, failing.last_at, failing.keys)
+    j (id, first_at, last_at, key)
+  where j.first_at > success_at - interval '1 minute'
+  having count(*) >= 3
+    -- A queue that has finished its work, except for a few retries, reports no success either.
+    and (count(*) * 4 > reported.completed or count(*) filter (
+      where j.last_at > success_at or (select * from _has_parked_jobs(target.id, j.key))) >= 3)
+    -- After an idle time, the first failures precede the first report of a success. Behind a
+    -- backlog, only the newest failures are examined, so the reported ones count too.
+    and (reported.retried >= 20 or min(j.first_at) <= latest_start and reported_until > success_at
+      and count(*) filter (where j.first_at <= reported_until) >= 3);
+end
+$$;
+
+comment on function _outage is 'Private: returns one row if a queue''s jobs are failing and its workers report no success. `duration` is a lower bound of the time without a success.';
+
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -46754,13 +46996,13 @@ begin
   (select case when q.paused then 'info' else 'warning' end,
     case when q.paused then 'paused with jobs waiting' else 'backlog' end,
     format('queue "%s"', q.name),
-    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
-      date_trunc('second', s.oldest_ready)),
+    format('%s ready%s, the first for %s%s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready), case when not q.paused then a.cause end),
     case when q.paused
       then format('A pause can protect the jobs during an outage or a move between shards. If its '
         'reason has ended, run: select %I.resume_queue(%L);', current_schema(), q.name)
-      else (select * from _backlog_hint(q.id,
-        'Check that workers are running, add workers, or claim larger batches.')) end
+      else coalesce(a.hint,
+        'Check that workers are running, add workers, or claim larger batches.') end
   from late q
   cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
   -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
@@ -46772,7 +47014,9 @@ begin
     from queue_stats(q.name, max_counted) x where g.limited
     offset 0
   ) s
-  where s.oldest_ready > interval '5 minutes'
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where s.oldest_ready > interval '5 minutes' offset 0
+  ) a
   order by q.name);
 end
 $$;
@@ -46910,9 +47154,24 @@ $$;
 
 comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
 
+-- _reported_until: returns one row with the time up to which every live worker of a queue has
+-- reported its outcomes. It is null if the queue has no such worker.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _reported_until(queue text)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select min(w.last_seen_at) from workers w
+  where w.state in ('live', 'stalled') and _serves_queue(w.queues, queue)
+$$;
+
+comment on function _reported_until is 'Private: returns one row with the time up to which every live worker of a queue has reported its outcomes. It is null if the queue has no such worker.';
+
 -- _retry_findings: returns doctor's findings about queues whose jobs keep failing.
 --
--- Notes:  It examines the given jobs, so that it needs no scan besides those of _job_findings.
+-- Notes:  It examines the given jobs, which _job_findings has found, and adds those of _outage.
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -46947,7 +47206,10 @@ begin
     group by r.queue_id
   )
   select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
-    case when failing.jobs > 0
+    case when outage.jobs is not null
+      then format('%s or more jobs are failing and none has succeeded for %s or more, such as '
+        'job %s', outage.jobs, date_trunc('second', outage.duration), outage.example)
+      when failing.jobs > 0
       then format('%s or more jobs have failed %s or more times, such as job %s',
         failing.jobs, _failure_threshold(), failing.example)
       else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
@@ -46956,15 +47218,20 @@ begin
     format('Fix the cause, then promote the jobs. To count them by error, run: '
       'select * from %I.count_retrying_by_error(%L);',
       current_schema(), jsonb_build_object('queue', q.name))
-  from failing
-  cross join lateral (
-    select v.name from queue v
-    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
-  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
-  where case
+  from queue q
+  left join failing on failing.queue_id = q.id
+  left join lateral _outage(q, clock) outage on true
+  left join lateral (
+    select * from _recent_outcomes(q.id, minutes, clock) where failing.jobs is not null offset 0
+  ) recent on true
+  where q.current and not _is_paused(q.id, q.paused) and case
+    when outage.jobs is not null then true
     -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
     -- failures that workers have reported therefore count too.
-    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed = 0 then recent.retried >= 20 or failing.jobs >= 1
+      -- The successes beside a job that has just begun to fail may not have been reported yet.
+      and ((select min(e.failed_at) from job_error e where e.job_id = failing.example)
+        > (select * from _reported_until(q.name))) is not true
     when recent.completed < 100 then failing.jobs >= 3
     -- A busy queue usually has a few jobs that always fail.
     else failing.jobs >= 20
@@ -47333,12 +47600,18 @@ declare
 begin
   return query
   select 'warning', 'backlog behind group', format('queue "%s"', q.name),
-    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
-      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
-    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or pause the group with pause_group and then cancel its jobs. '
-      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
-  from queue q, _group_stall(q, clock) g
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"%s',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200),
+      coalesce(a.cause, ', whose group_limit is ' || nullif(l.slots, unlimited()))
+    ) collate "default",
+    case when exists (select from _outage(q, clock))
+      then 'The jobs that hold the slots are failing. Fix the cause, and the others will follow.'
+      else coalesce(a.hint, 'Check the job that holds the group''s slot. Raise the group''s limit '
+        'with set_group_limits, or pause the group with pause_group and then cancel its jobs.')
+    end || ' ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g, _group_limits(q, g.key, clock) l
+  -- The condition on g keeps the planner from computing the advice for every queue.
+  cross join lateral (select * from _backlog_advice(q.id, clock) where g.jobs > 0 offset 0) a
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
 
@@ -47495,7 +47768,7 @@ $$;
 
 comment on function _waiting_groups is 'Private: returns the keys of the groups whose jobs may be waiting for a pause or a rate.';
 
--- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
+-- _worker_findings: returns doctor's findings about workers and about max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
@@ -47532,7 +47805,14 @@ begin
     ) p (grace)
     where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
   ), unserved as materialized (
-    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
+    -- A consumer that does not report leaves no trace while it waits for a rate limit. If the
+    -- queue's workers did report, their end is known without that wait.
+    select d.target, d.id, d.name, d.waited,
+      case when d.grace > '1 minute'
+        and exists (select from worker_report r where _serves_queue(r.queues, d.name))
+        then interval '1 minute' else d.grace end as grace
+    from waiting d
+    where not (served <> '{}' and _serves_queue(served, d.name))
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
@@ -47563,7 +47843,8 @@ begin
   end
   order by d.name)
   union all
-  (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+  (select 'warning', case w.state when 'silent' then 'silent worker' else 'stalled worker' end,
+    format('worker "%s"', w.worker),
     case w.state
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
@@ -47587,17 +47868,60 @@ begin
 
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
-    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    (select * from _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.'))
+    format('more than %s ready, the first for %s%s',
+      o.value, date_trunc('second', b.oldest_ready), a.cause),
+    coalesce(a.hint, 'Add workers, or raise max_backlog with alter_queue.')
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
-  where b.backlog > o.value::integer
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where b.backlog > o.value::integer offset 0) a
   order by q.name;
 end
 $$;
 
-comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
+comment on function _worker_findings is 'Private: returns doctor''s findings about workers and about max_backlog.';
+
+-- backlog_limits: returns the limits and pauses that hold back the jobs of each queue.
+create or replace function backlog_limits()
+returns table (queue text, reason text, detail text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select q.name collate "default", h.reason, h.detail
+  from queue q, _holding_limits(q, clock) h
+  where q.current
+    -- A group has a row only if its jobs wait, and they need not be ready.
+    and (h.reason in ('group paused', 'group rate limit')
+      or exists (select from _ready_jobs(q.id, 1, clock)))
+  order by q.name, h.reason, h.detail collate "C";
+end
+$$;
+
+comment on function backlog_limits is $comment$
+Returns a row for each limit or pause for which jobs of a queue are waiting.
+
+`reason` is `paused`, `max running`, `rate limit`, `named limit`, `limit paused`, `group paused` or
+`group rate limit`, as in `explain_job`. `detail` names the limit and its value. A queue has at most
+one row for its groups.
+
+Unlike `explain_job`, it also returns a limit that has room at this moment but sets the pace: a rate
+of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached while
+a consumer is free.
+
+Example:
+  select queue, detail from pgq_sql.backlog_limits() where reason = 'rate limit';
+$comment$;
 
 -- crashing_jobs: returns the live jobs that keep crashing.
 --
@@ -47673,8 +47997,9 @@ as $$
 #variable_conflict use_column
 begin
   return query select * from _snapshot_findings();
-  return query select * from _queue_findings();
+  -- Failing jobs come before the backlogs that they cause.
   return query select * from _job_findings();
+  return query select * from _queue_findings();
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
@@ -47860,6 +48185,7 @@ begin
       ('group', greatest(
         (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
         (select max(h.duration) from _held_groups(q, clock) h))),
+      ('outage', (select o.duration from _outage(q, clock) o)),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (
@@ -47882,6 +48208,7 @@ Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports th
 
 * `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
 * `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
+* `outage`: `jobs keep failing`, in an outage. A lower bound of the time without a success.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
 * `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
@@ -47890,6 +48217,28 @@ Example:
   select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
   -- 00:00:00
 $comment$;
+
+-- _backlog_advice: returns one row with doctor's advice for a backlog, which is null if more
+-- workers can help. `cause` continues the detail if a limit or a pause holds the jobs.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _backlog_advice(queue_id bigint, clock timestamptz)
+returns table (cause text, hint text)
+language sql
+stable
+as $$
+  select '; ' || h.detail, case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    else 'More workers do not help, because ' || h.detail || '. ' || h.remedy end
+  from queue target
+  left join lateral (
+    select * from _holding_limits(target, clock) l where l.is_cause limit 1) h on true
+  where target.id = queue_id and target.current
+$$;
+
+comment on function _backlog_advice is 'Private: returns one row with doctor''s advice for a backlog, which is null if more workers can help. `cause` continues the detail if a limit or a pause holds the jobs.';
 
 -- _is_declared_shared: returns whether the schema's comment says that an application shares it.
 create or replace function _is_declared_shared()
@@ -52591,6 +52940,26 @@ begin
 end
 $$;
 
+create or replace function _backlog_hint(queue_id bigint, usual text)
+returns setof text
+language sql
+stable
+as $$
+  select case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    when _is_paused(target.id, target.paused)
+    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
+    else usual end
+  from queue target
+  where target.id = queue_id and target.current
+$$;
+
 create or replace function _call_enqueue(
   queue text,
   r job_request,
@@ -53910,6 +54279,8 @@ comment on function _matching_jobs is 'Private: returns the jobs after an id tha
 comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
+comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
 
 comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
 

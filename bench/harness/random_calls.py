@@ -243,6 +243,7 @@ class RandomCalls:
             ("next_run_at", queue), ("claim_delay_ms", queue), ("poll_queues", ["*"]),
             ("poll_queues_expecting_commits", self.queues), ("largest_groups", queue),
             ("largest_groups", queue, 2, 3), ("queue_stats", queue), ("queue_stats", queue, 2),
+            ("backlog_limits",),
             ("doctor",), ("queue_metrics",), ("stall_metrics",), ("count_substates", queue),
             ("blocked_groups",), ("crashing_jobs",), ("retry_window", queue), ("get_job", job),
             ("get_started_at", job), ("get_retry_state", job), ("get_job_options", job),

@@ -20,6 +20,15 @@ groups:
           summary: The router cannot reach shard {{ $labels.shard }}.
           description: "Run: pgq doctor"
 
+      - alert: PgqOutage
+        expr: pgq_stall_seconds{kind="outage"} > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs of queue {{ $labels.queue }} are failing, and none succeeds.
+          description: "Run: pgq jobs --queue {{ $labels.queue }} --state retrying --by-error"
+
       # Dead letters usually wait for an operator. Each dead-letter queue appears in a label of
       # pgq_dead_letters.
       - alert: PgqBacklog
@@ -33,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: A ready job of queue {{ $labels.queue }} has waited for more than five minutes.
-          description: "Workers are missing or too slow. Run: pgq doctor"
+          description: "A limit holds the jobs, or workers are missing or too slow. Run: pgq doctor"
 
       - alert: PgqGroupBacklog
         expr: pgq_stall_seconds{kind="group"} > 0

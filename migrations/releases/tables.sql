@@ -864,6 +864,8 @@ create table queue_minute (
   max_run_seconds double precision,
   backlog bigint,
   oldest_ready interval,
+  completed_at timestamptz,
+  retried_since bigint not null default 0,
   primary key (minute, queue_id, xact)
 ) with (fillfactor = 80);
 

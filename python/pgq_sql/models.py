@@ -679,6 +679,15 @@ class CrashingJob:
 
 
 @dataclass(frozen=True, slots=True)
+class BacklogLimit:
+    """A row of `backlog_limits`: a limit or a pause for which jobs of a queue are waiting."""
+
+    queue: str
+    reason: str
+    detail: str
+
+
+@dataclass(frozen=True, slots=True)
 class Stall:
     """A row of `stall_metrics`. `duration` is 0 if the queue has no stall of this kind."""
 

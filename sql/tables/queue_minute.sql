@@ -18,6 +18,8 @@ create table queue_minute (
   max_run_seconds double precision,
   backlog bigint,
   oldest_ready interval,
+  completed_at timestamptz,
+  retried_since bigint not null default 0,
   primary key (minute, queue_id, xact)
 ) with (fillfactor = 80);
 
@@ -37,3 +39,5 @@ comment on column queue_minute.run_seconds is 'Sum of the run times.';
 comment on column queue_minute.max_run_seconds is 'Longest run time.';
 comment on column queue_minute.backlog is 'Ready jobs in the sample.';
 comment on column queue_minute.oldest_ready is 'Age of the oldest ready job in the sample.';
+comment on column queue_minute.completed_at is 'Time of the last report of an acked job, or null.';
+comment on column queue_minute.retried_since is 'The part of retried that came after that report.';

@@ -31,6 +31,56 @@ begin
 end
 $$;
 
+create or replace function _add_to_series(queue_id bigint, clock timestamptz, figures jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  target tid;
+begin
+  select m.ctid into target
+  from queue_minute m
+  where m.minute = this_minute and m.queue_id = _add_to_series.queue_id
+  limit 1
+  for update skip locked;
+  if not found then
+    delete from queue_minute m
+    where m.ctid = any (array(
+      select o.ctid from queue_minute o
+      where o.minute < this_minute - interval '25 hours'
+      order by o.minute desc
+      limit 1000
+      for update skip locked));
+    insert into queue_minute (minute, queue_id) values (this_minute, _add_to_series.queue_id)
+    returning ctid into target;
+  end if;
+  update queue_minute m
+  set completed = m.completed + coalesce(figures['completed']::bigint, 0),
+    retried = m.retried + coalesce(figures['retried']::bigint, 0),
+    completed_at = case when figures['completed']::bigint > 0
+      then greatest(m.completed_at, clock) else m.completed_at end,
+    retried_since = case when figures['completed']::bigint > 0 then 0
+      else m.retried_since + coalesce(figures['retried']::bigint, 0) end,
+    dead = m.dead + coalesce(figures['dead']::bigint, 0),
+    waits = m.waits + coalesce(figures['waits']::bigint, 0),
+    wait_seconds = m.wait_seconds + coalesce(round(figures['wait_seconds']::numeric, 9), 0),
+    runs = m.runs + coalesce(figures['runs']::bigint, 0),
+    run_seconds = m.run_seconds + coalesce(round(figures['run_seconds']::numeric, 9), 0),
+    max_wait_seconds = greatest(m.max_wait_seconds, round(figures['max_wait_seconds']::numeric, 6)),
+    max_run_seconds = greatest(m.max_run_seconds, round(figures['max_run_seconds']::numeric, 6)),
+    backlog = greatest(m.backlog, figures['backlog']::bigint),
+    oldest_ready = greatest(m.oldest_ready, (figures ->> 'oldest_ready')::interval)
+  where m.ctid = target;
+end
+$$;
+
 create or replace function _admit_candidates(
   queue_id bigint,
   limits text[],
@@ -624,30 +674,23 @@ begin
 end
 $$;
 
-create or replace function _backlog_hint(queue_id bigint, usual text)
-returns setof text
+create or replace function _backlog_advice(queue_id bigint, clock timestamptz)
+returns table (cause text, hint text)
 language sql
 stable
 as $$
-  select case
+  select '; ' || h.detail, case
     when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
     then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
       'purge_queue.'
-    when _is_paused(target.id, target.paused)
-    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
-    when coalesce(target.max_running, target.rate_limit) is not null
-      and exists (select from _explain_limits(target, _now()))
-    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
-      'the limit with alter_queue, or enqueue fewer jobs.'
-    else coalesce((
-      select format('More workers do not help, because %s. %s', e.detail, case e.reason
-        when 'limit paused' then 'If the reason for that has ended, resume it with pause_limit.'
-        else 'Raise the limit with set_limit, or enqueue fewer jobs.' end)
-      from _explain_named_limits(target.id, null, _now()) e
-      limit 1), usual) end
+    else 'More workers do not help, because ' || h.detail || '. ' || h.remedy end
   from queue target
+  left join lateral (
+    select * from _holding_limits(target, clock) l where l.is_cause limit 1) h on true
   where target.id = queue_id and target.current
 $$;
+
+comment on function _backlog_advice is 'Private: returns one row with doctor''s advice for a backlog, which is null if more workers can help. `cause` continues the detail if a limit or a pause holds the jobs.';
 
 create or replace function _backlogged_groups(
   target queue,
@@ -4953,6 +4996,130 @@ $$;
 
 comment on function _holders_in_group is 'Private: returns the jobs that hold a slot of a group, whether they are running or between attempts.';
 
+create or replace function _holding_limits(target queue, clock timestamptz)
+returns table (reason text, detail text, remedy text, is_cause boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  has_free_worker boolean;
+  lately timestamptz;
+  share constant numeric := 0.8;
+  state throttle;
+begin
+  if _is_paused(target.id, target.paused) then
+    return query select 'paused', 'the queue is paused',
+      'If the reason for that has ended, call resume_queue.', true;
+  end if;
+  if coalesce(target.max_running, target.rate_limit) is null
+    and not exists (select from _queue_limits(target.id))
+    and not (select * from _has_group_limits(target.id))
+  then
+    return;
+  end if;
+  has_free_worker := exists (
+    select from workers w
+    where w.state = 'live' and w.running < w.concurrency and _serves_queue(w.queues, target.name));
+  lately := clock - case when has_free_worker then interval '5 seconds' else '1 second' end;
+
+  return query
+  select v.reason, format('limit "%s" of %s per %s %s', n.name, l.amount, l.per, v.state)
+    collate "default", v.remedy, true
+  from _queue_limits(target.id) u (names)
+  cross join unnest(u.names) n (name)
+  cross join lateral _limit_state(n.name, lately) l
+  cross join lateral (
+    select 'limit paused', 'is paused',
+      'If the reason for that has ended, resume it with pause_limit.'
+    where l.paused_until > clock
+    union all
+    select 'named limit', 'is reached', 'Raise the limit with set_limit, or enqueue fewer jobs.'
+    -- An expensive job can wait in line while much of the limit is unused.
+    where l.used >= share * l.amount or (
+      select l.used + sum(p.cost) > l.amount and bool_or(p.queue_id = target.id)
+      from unnest(l.line) p)
+    limit 1
+  ) v (reason, state, remedy)
+  order by v.reason, n.name;
+
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+    return query
+    select 'rate limit',
+      format('the rate_limit of %s per %s is reached', target.rate_limit, target.rate_interval),
+      'Raise the limit with alter_queue, or enqueue fewer jobs.', true
+    from _last_excess_start(
+      state.counted_until, state.counted, ceil(share * target.rate_limit)::bigint - 1) e (until)
+    where e.until + coalesce(target.rate_interval - state.counted_for, '0') > lately
+    union all
+    select 'max running', format('the max_running of %s is reached', target.max_running),
+      'Raise the limit with alter_queue, or enqueue fewer jobs.', true
+    where exists (select from _explain_limits(target, clock) e where e.reason = 'max running')
+      -- The last claim reached the limit, and a consumer is about to replace the job that ended.
+      or cardinality(state.job_ids) >= target.max_running and (has_free_worker or exists (
+        select from mark m
+        where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+          and m.busy and m.made_at > lately));
+  end if;
+
+  if (select * from _has_group_limits(target.id)) then
+    return query
+    with waiting as (
+      select j.key, min(j.since) as since
+      from (
+        select d.group_key, d.run_at
+        from _queue_lanes(target.id, clock) l
+        cross join _first_jobs(l.id, l.tail, clock, _lane_sample_size()) d
+        where d.lease_until is null
+        union all
+        select p.group_key, null
+        from (
+          select * from postponed_job x where x.queue_id = target.id
+          order by x.group_key, x.run_at, x.job_id
+          limit _lane_sample_size()
+        ) p
+        -- The row of a postponed job can outlast the job.
+        where exists (
+          select from job x
+          where x.id = p.job_id and x.run_at = p.run_at and x.lease_until is null offset 0)
+      ) j (key, since)
+      group by j.key
+    ), judged as (
+      select w.key, w.since, l.rate_limit, l.rate_interval, l.paused_until > clock as paused,
+        w.key is not null and l.paused_until is null
+          and l.allowance <= (1 - share) * l.rate_limit as reached,
+        -- The jobs of a group that is held at this moment are not ready.
+        row_number() over (order by n.held_until is not null and w.key is not null, w.since) = 1
+          as is_oldest
+      from waiting w
+      cross join lateral _group_limits(target, w.key, lately) l
+      cross join lateral _group_limits(target, w.key, clock) n
+    )
+    select case when g.paused then 'group paused' else 'group rate limit' end,
+      concat(
+        case when g.paused then format('group "%s" is paused', left(g.key, 200))
+          else format('the rate of %s per %s of group "%s" is reached',
+            g.rate_limit, g.rate_interval, left(g.key, 200)) end,
+        ' (' || nullif(count(*) over (partition by g.paused is true), 1) || ' or more groups)'
+      ) collate "default",
+      case when g.paused then 'If the reason for that has ended, call resume_group.'
+        else 'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.' end,
+      g.is_oldest
+    from judged g
+    where g.paused or g.reached
+    order by g.is_oldest desc, g.since, g.key
+    limit 1;
+  end if;
+end
+$$;
+
+comment on function _holding_limits is 'Private: returns the limits and pauses that hold back a queue''s jobs, the widest first. `is_cause` is false for a group whose limit does not explain the queue''s oldest ready job.';
+
 create or replace function _idle_capacity(option jsonb, queues text[])
 returns integer[]
 language plpgsql
@@ -5430,6 +5597,7 @@ as $$
       ('count_children', 'function', '{observer,admin}', '0014', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('backlog_limits', 'function', '{observer,admin}', '0014', 'custom'),
       ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
@@ -7334,6 +7502,120 @@ $$;
 
 comment on function _notify_of_tick is 'Private: notifies the idle consumers of a schedule''s queue if its new tick is soon.';
 
+create or replace function _outage(target queue, clock timestamptz)
+returns table (jobs bigint, example bigint, duration interval)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest_start constant timestamptz := clock - interval '30 seconds';
+  reported_until constant timestamptz := (select * from _reported_until(target.name));
+  failing record;
+  success_at timestamptz;
+  reported record;
+begin
+  -- The last condition saves the scan in a queue that is busy and healthy.
+  if reported_until is null or _is_paused(target.id, target.paused) or exists (
+    select from queue_minute m
+    where m.minute = date_bin('1 minute', clock, 'epoch') and m.queue_id = target.id
+      and m.completed_at > latest_start)
+  then
+    return;
+  end if;
+
+  -- 1. Find the failing jobs, when each failed first and last, and the sequence that it holds.
+  select array_agg(j.id) as ids, array_agg(f.first_at) as first_at, array_agg(f.last_at) as last_at,
+    array_agg(j.group_key) as keys, min(f.first_at) as since
+  into failing
+  from _queue_lanes(target.id, clock) l
+  cross join lateral (
+    select s.id from _first_jobs(l.id, l.tail, clock, _lane_sample_size()) s where s.token > 0
+    union
+    select s.id from _first_jobs(l.id, clock, '294276-01-01Z', _lane_sample_size()) s
+    where s.token > 0
+    union
+    select s.id
+    from (
+      select r.id, r.token from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at between l.tail and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) s
+    where s.token > 0
+  ) seen
+  cross join lateral (
+    select x.id, case when x.turn = _turn_holds_slot() then x.group_key end as group_key,
+      _failed_runs(x.id, x.attempt, x.last_error) - (x.lease_until is not null)::integer as failures
+    from job x
+    where x.id = seen.id and x.last_error is not null
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(x.max_attempts, x.headers)
+      -- A running job may have recovered from one failure, and simply take long.
+      and case when x.lease_until is null then _substate(x.id, clock) = 'retrying'
+        else _failed_runs(x.id, x.attempt, x.last_error) >= _failure_threshold() end
+      and not _is_stop_announced(x.id, x.token)
+    offset 0
+  ) j
+  cross join lateral (
+    select min(e.failed_at) as first_at, max(e.failed_at) as last_at
+    from _latest_failures(j.id, j.failures) e
+  ) f
+  where f.first_at > clock - interval '24 hours';
+  if coalesce(cardinality(failing.ids), 0) < 3 then
+    return;
+  end if;
+
+  -- 2. Find the last success. One that precedes all these failures and latest_start has no effect.
+  for ago in 0..ceil(extract(epoch from clock - least(failing.since, latest_start)) / 60) loop
+    -- Release 0013 recorded only the minute.
+    select max(coalesce(m.completed_at, m.minute + interval '1 minute')) into success_at
+    from queue_minute m
+    where m.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+      and m.queue_id = target.id and m.completed > 0;
+    exit when success_at is not null;
+  end loop;
+  if success_at > latest_start then
+    return;
+  end if;
+  -- Count the successes around the last one, and the recent failures after it.
+  select coalesce(sum(m.completed), 0) as completed,
+    sum(m.retried_since) filter (where (m.minute + '1 minute' <= success_at) is not true) as retried
+  into reported
+  from (
+    select date_bin('1 minute', t.at, 'epoch')
+    from unnest(array[clock, clock - '1 minute'::interval,
+      success_at, success_at - '1 minute'::interval]) t (at)
+    group by 1
+  ) g (minute)
+  cross join lateral (
+    select * from queue_minute x where x.minute = g.minute and x.queue_id = target.id offset 0) m;
+  success_at := coalesce(success_at, '-infinity');
+
+  -- 3. Judge the jobs that began to fail around that success or later. A report follows its
+  -- successes by some seconds, in which the first jobs of all sequences can fail.
+  return query
+  select count(*), min(j.id), clock - least(greatest(success_at, min(j.first_at)), latest_start)
+  from unnest(failing.ids, failing.first_at, failing.last_at, failing.keys)
+    j (id, first_at, last_at, key)
+  where j.first_at > success_at - interval '1 minute'
+  having count(*) >= 3
+    -- A queue that has finished its work, except for a few retries, reports no success either.
+    and (count(*) * 4 > reported.completed or count(*) filter (
+      where j.last_at > success_at or (select * from _has_parked_jobs(target.id, j.key))) >= 3)
+    -- After an idle time, the first failures precede the first report of a success. Behind a
+    -- backlog, only the newest failures are examined, so the reported ones count too.
+    and (reported.retried >= 20 or min(j.first_at) <= latest_start and reported_until > success_at
+      and count(*) filter (where j.first_at <= reported_until) >= 3);
+end
+$$;
+
+comment on function _outage is 'Private: returns one row if a queue''s jobs are failing and its workers report no success. `duration` is a lower bound of the time without a success.';
+
 create or replace function _own_objects()
 returns table (kind text, name text)
 language plpgsql
@@ -7352,6 +7634,7 @@ begin
     '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
     '_apply_definition(declared_schedule,schedule_definition)',
     '_await_predecessor(bigint,bigint)',
+    '_backlog_advice(bigint,timestamp with time zone)',
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_begin_move()',
@@ -7427,6 +7710,7 @@ begin
     '_history_indexes()',
     '_history_partitions()',
     '_holders_in_group(bigint,text,timestamp with time zone)',
+    '_holding_limits(queue,timestamp with time zone)',
     '_idle_capacity(jsonb,text[])',
     '_import_limits()',
     '_import_pause_note()',
@@ -7493,6 +7777,7 @@ begin
     '_notify_of_tick(schedule)',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_outage(queue,timestamp with time zone)',
     '_own_place(bigint,text[],timestamp with time zone)',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
@@ -7530,6 +7815,7 @@ begin
     '_relation_classes()',
     '_release_advice_lock()',
     '_release_ticks(text)',
+    '_reported_until(text)',
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
@@ -7598,6 +7884,7 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'apply_task_options(bigint[],bigint[],jsonb)',
+    'backlog_limits()',
     'begin_action(text)',
     'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
@@ -7864,6 +8151,39 @@ begin
 end
 $$;
 
+create or replace function _parked_groups(target queue, n integer, clock timestamptz)
+returns table (key text, jobs bigint, since timestamptz)
+language sql
+stable
+as $$
+  select g.group_key, g.jobs, g.since
+  from (
+    select p.group_key, count(*) as jobs, min(p.resume_at) as since
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane((target).id) and _last_lane((target).id)
+    ) l
+    cross join lateral (
+      select j.id, j.turn, j.group_key, j.resume_at
+      from _first_jobs(l.id, 'infinity', 'infinity', n) j
+      union
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id desc
+      limit 1000)
+    ) p
+    where p.turn = _turn_parked_group()
+    group by p.group_key
+  ) g
+  where case when (select * from _has_group_limits((target).id))
+    -- A group that runs at its rate is not held for a moment before each claim. A pause
+    -- counts only until its end.
+    then (
+      select s.held_until is null or s.held_until <= clock and s.held_until = s.paused_until
+      from _group_limits(target, g.group_key, clock - interval '1 second') s)
+    else true end
+$$;
+
 create or replace function _pass_wait_deadline(job_id bigint, name text)
 returns void
 language plpgsql
@@ -8106,6 +8426,106 @@ end
 $$;
 
 comment on function _prune_unlisted is 'Private: deletes a schedule that its application no longer lists, unless it is paused or workers may need it. Returns whether it did.';
+
+create or replace function _queue_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  max_counted constant integer := 1000;
+begin
+  -- 1. Open producers. A lane's tail watermark stops at its oldest job or at an open producer. If
+  -- the tail is a minute old and no job is there, report the sessions that hold the lane's lock.
+  return query
+  select 'warning', 'open producer', format('queue "%s"', q.name),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
+    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
+  left join lateral (
+    select j.id from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
+    limit 1
+  ) j on true
+  cross join lateral (
+    select array_to_string(array_agg(distinct k.pid), ', ') as pids
+    from pg_locks k
+    where k.locktype = 'advisory'
+      and k.objsubid = 1
+      and k.mode = 'ShareLock'
+      -- pg_locks splits a bigint key into two columns. Lane 0 stands for all lanes.
+      and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
+      and k.database = (select d.oid from pg_database d where d.datname = current_database())
+  ) p
+  where m.tail < least(m.head, clock - interval '1 minute')
+    and j.id is null
+    and p.pids is not null;
+
+  -- 2. Expired leases and backlogs. One scan of the first due jobs of each lane finds both.
+  return query
+  with late as materialized (
+    select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
+    from queue q
+    cross join lateral (
+      select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
+        max(x.total) < max_counted as exact, clock - min(x.since) as oldest_ready
+      from _queue_lanes(q.id, clock) l
+      cross join lateral (
+        select count(*) as total, min(j.lease_until) as lease_until,
+          count(*) filter (where j.since <= clock) as ready, min(j.since) as since
+        from (
+          -- A job with a lease counts as ready from the end of that lease.
+          select r.lease_until, coalesce(r.lease_until, r.run_at) as since
+          from _first_jobs(l.id, l.tail, clock, max_counted) r
+        ) j
+      ) x
+    ) due
+    where q.current and due.oldest_ready > interval '1 minute'
+  )
+  (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', q.lease_until),
+    format('Start a worker with sweeps on. Or, under READ COMMITTED, claim from the queue or every '
+      'minute run: select %I.sweep();', current_schema())
+  from late q
+  where q.lease_until < clock - interval '1 minute'
+  order by q.name)
+  union all
+  (select case when q.paused then 'info' else 'warning' end,
+    case when q.paused then 'paused with jobs waiting' else 'backlog' end,
+    format('queue "%s"', q.name),
+    format('%s ready%s, the first for %s%s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready), case when not q.paused then a.cause end),
+    case when q.paused
+      then format('A pause can protect the jobs during an outage or a move between shards. If its '
+        'reason has ended, run: select %I.resume_queue(%L);', current_schema(), q.name)
+      else coalesce(a.hint,
+        'Check that workers are running, add workers, or claim larger batches.') end
+  from late q
+  cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
+  -- only a queue with group limits calls it.
+  cross join lateral (
+    select q.ready, q.exact, q.oldest_ready where not g.limited
+    union all
+    select x.ready, x.exact, x.oldest_ready
+    from queue_stats(q.name, max_counted) x where g.limited
+    offset 0
+  ) s
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where s.oldest_ready > interval '5 minutes' offset 0
+  ) a
+  order by q.name);
+end
+$$;
 
 create or replace function _queue_limits(queue_id bigint)
 returns setof text[]
@@ -9217,6 +9637,17 @@ begin
 end
 $$;
 
+create or replace function _reported_until(queue text)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select min(w.last_seen_at) from workers w
+  where w.state in ('live', 'stalled') and _serves_queue(w.queues, queue)
+$$;
+
+comment on function _reported_until is 'Private: returns one row with the time up to which every live worker of a queue has reported its outcomes. It is null if the queue has no such worker.';
+
 create or replace function _requeue_late_jobs(lane_id bigint, ids bigint[])
 returns void
 language plpgsql
@@ -9531,6 +9962,74 @@ end
 $$;
 
 comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The jobs in `redriven` count as live.';
+
+create or replace function _retry_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  minutes constant integer := 15;
+begin
+  return query
+  with retrying as (
+    select j.id, _queue_of(j.lane_id) as queue_id,
+      _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold() as keeps_failing
+    from job j
+    where j.id = any (ids)
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      -- A job is not at fault if its lease expired in an announced stop or a reported outage.
+      and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
+        and _is_stop_announced(j.id, j.token))
+      -- CASE makes the cheap test run first.
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+  ), failing as (
+    select r.queue_id, count(*) filter (where r.keeps_failing) as jobs,
+      coalesce(min(r.id) filter (where r.keeps_failing), min(r.id)) as example
+    from retrying r
+    group by r.queue_id
+  )
+  select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
+    case when outage.jobs is not null
+      then format('%s or more jobs are failing and none has succeeded for %s or more, such as '
+        'job %s', outage.jobs, date_trunc('second', outage.duration), outage.example)
+      when failing.jobs > 0
+      then format('%s or more jobs have failed %s or more times, such as job %s',
+        failing.jobs, _failure_threshold(), failing.example)
+      else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
+        recent.retried, minutes, failing.example)
+    end,
+    format('Fix the cause, then promote the jobs. To count them by error, run: '
+      'select * from %I.count_retrying_by_error(%L);',
+      current_schema(), jsonb_build_object('queue', q.name))
+  from queue q
+  left join failing on failing.queue_id = q.id
+  left join lateral _outage(q, clock) outage on true
+  left join lateral (
+    select * from _recent_outcomes(q.id, minutes, clock) where failing.jobs is not null offset 0
+  ) recent on true
+  where q.current and not _is_paused(q.id, q.paused) and case
+    when outage.jobs is not null then true
+    -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
+    -- failures that workers have reported therefore count too.
+    when recent.completed = 0 then recent.retried >= 20 or failing.jobs >= 1
+      -- The successes beside a job that has just begun to fail may not have been reported yet.
+      and ((select min(e.failed_at) from job_error e where e.job_id = failing.example)
+        > (select * from _reported_until(q.name))) is not true
+    when recent.completed < 100 then failing.jobs >= 3
+    -- A busy queue usually has a few jobs that always fail.
+    else failing.jobs >= 20
+  end
+  order by q.name;
+end
+$$;
 
 comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is its retry_max_delay in seconds.';
 
@@ -11084,6 +11583,99 @@ begin
 end
 $$;
 
+create or replace function _stall_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'backlog behind group', format('queue "%s"', q.name),
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"%s',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200),
+      coalesce(a.cause, ', whose group_limit is ' || nullif(l.slots, unlimited()))
+    ) collate "default",
+    case when exists (select from _outage(q, clock))
+      then 'The jobs that hold the slots are failing. Fix the cause, and the others will follow.'
+      else coalesce(a.hint, 'Check the job that holds the group''s slot. Raise the group''s limit '
+        'with set_group_limits, or pause the group with pause_group and then cancel its jobs.')
+    end || ' ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g, _group_limits(q, g.key, clock) l
+  -- The condition on g keeps the planner from computing the advice for every queue.
+  cross join lateral (select * from _backlog_advice(q.id, clock) where g.jobs > 0 offset 0) a
+  where q.current and not _is_paused(q.id, q.paused)
+  order by q.name;
+
+  return query
+  select 'warning', 'failing job holds group', format('queue "%s"', q.name),
+    concat(
+      format('job %s has held group "%s" for %s',
+        h.job_id, left(h.key, 200), date_trunc('second', h.duration)),
+      '; failing jobs hold ' || nullif(h.groups, 1) || ' or more groups'),
+    'The group waits until the job succeeds or dies. Fix the cause and promote the job, or end it '
+      'with dead_letter_job. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'ids', array[h.job_id]))
+  from queue q
+  cross join lateral (
+    select g.*, count(*) over () as groups from _held_groups(q, clock) g
+    order by g.duration desc, g.job_id
+    limit 1
+  ) h
+  where q.current
+  order by q.name;
+
+  return query
+  select 'warning', 'long-running job', format('queue "%s"', q.name),
+    concat(format('job %s has run for %s', r.ids[1], date_trunc('second', r.duration)),
+      ', and ' || nullif(cardinality(r.ids) - 1, 0) || ' more for too long',
+      '; task "' || nullif(r.task, '') || '"',
+      '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
+    'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
+      'later attempts. ' || _listing_hint(
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[1:100]))
+  from queue q, _long_running_jobs(q.id, clock) r
+  where q.current
+  order by q.name, r.task;
+
+  return query
+  select 'warning', 'failing jobs hold slots', format('queue "%s"', f.queue),
+    concat(
+      format('%s or more jobs have failed %s or more times, such as job %s; attempts take up to %s',
+        cardinality(f.ids), f.failures, f.ids[1], date_trunc('second', f.run_time)),
+      '; task "' || f.task || '"'),
+    'To free the slots, pause the queue, suspend the jobs when their attempts have ended, and '
+      'resume the queue. Resume the jobs after you have fixed the cause. '
+      || _listing_hint(jsonb_build_object('queue', f.queue, 'ids', f.ids[1:100]))
+  from (
+    select j.queue, j.task, array_agg(j.job_id order by j.job_id) as ids,
+      min(j.failures) as failures, max(j.run_time) as run_time
+    from _slowly_failing_jobs(clock) j
+    group by j.queue, j.task
+  ) f
+  order by f.queue collate "C", f.task;
+
+  return query
+  select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
+    format('it has enqueued no job for %s, because %s', date_trunc('second', s.duration),
+      coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
+    'Finish or cancel that job, or give the schedule a longer interval. '
+      || _listing_hint(jsonb_strip_nulls(
+        jsonb_build_object('queue', s.queue, 'ids', j.ids)))
+  from _skipping_schedules(clock) s
+  left join lateral (
+    select x.id, array[x.id] as ids from job x where x.id = s.last_job_id offset 0
+  ) j on true
+  order by s.name;
+end
+$$;
+
 create or replace function _starts_with_blocked_groups(target queue)
 returns boolean
 language plpgsql
@@ -12169,6 +12761,114 @@ return 'cancelled with its parent';
 
 comment on function _with_parent_mark is 'Private: returns the link.error of a child that one call has cancelled with its parent.';
 
+create or replace function _worker_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  served constant text[] := array(
+    select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
+begin
+  return query
+  with waiting as materialized (
+    select q as target, q.id, q.name, b.waited, p.grace
+    from queue q
+    cross join lateral (
+      select case when (select * from _has_group_limits(q.id))
+        then (_backlog(q.id, 1, clock)).oldest_ready
+        else (select clock - min(r.since) from _ready_jobs(q.id, 1, clock) r) end
+      offset 0
+    ) b (waited)
+    cross join lateral (
+      select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
+    ) p (grace)
+    where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
+  ), unserved as materialized (
+    -- A consumer that does not report leaves no trace while it waits for a rate limit. If the
+    -- queue's workers did report, their end is known without that wait.
+    select d.target, d.id, d.name, d.waited,
+      case when d.grace > '1 minute'
+        and exists (select from worker_report r where _serves_queue(r.queues, d.name))
+        then interval '1 minute' else d.grace end as grace
+    from waiting d
+    where not (served <> '{}' and _serves_queue(served, d.name))
+  )
+  (select 'warning', 'no live worker', format('queue "%s"', d.name),
+    format('a job has been ready for %s', date_trunc('second', d.waited)),
+    'Start a worker for the queue, or check the queue names of the running workers.'
+  from unserved d
+  cross join lateral (
+    select max(case when r.stopped then r.last_seen_at else r.silent_at end) as at,
+      array_agg(r.worker) filter (where not r.stopped) as silent
+    from worker_report r
+    where (r.stopped or r.silent_at < clock)
+      and r.last_seen_at < clock - d.grace
+      and _serves_queue(r.queues, d.name)
+  ) ended
+  -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+  where case
+    -- The recovery of a job restarts its wait, so the job of a silent worker counts at once.
+    when d.waited <= d.grace and (ended.silent is null or not exists (
+      select from _queue_lanes(d.id, clock) l, _first_jobs(l.id, l.tail, clock, 1) j
+      where coalesce(j.worker, (
+        select e.worker from job_error e where e.job_id = j.id order by e.number desc limit 1)
+      ) = any (ended.silent))) then false
+    when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
+    when (
+      select *
+      from _has_evidence_of_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+    ) then false
+    else _no_idle_consumer(d.id)
+  end
+  order by d.name)
+  union all
+  (select 'warning', case w.state when 'silent' then 'silent worker' else 'stalled worker' end,
+    format('worker "%s"', w.worker),
+    case w.state
+      when 'stalled' then w.problem
+      when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
+      else format('no job finished for %s while others are ready',
+        date_trunc('second', w.last_seen_at - w.busy_since))
+    end,
+    case w.state
+      when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
+      else 'Check its handlers and their timeouts, and restart the worker if they are blocked.'
+    end
+  from workers w
+  join worker_report r on r.instance = w.instance
+  where case w.state
+    when 'stalled' then true
+    when 'silent' then r.silent_at > clock - interval '15 minutes'
+    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
+      and exists (
+        select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
+  end
+  order by w.worker);
+
+  return query
+  select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
+    format('more than %s ready, the first for %s%s',
+      o.value, date_trunc('second', b.oldest_ready), a.cause),
+    coalesce(a.hint, 'Add workers, or raise max_backlog with alter_queue.')
+  from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
+  join queue q on q.id = o.queue_id and q.current
+  cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where b.backlog > o.value::integer offset 0) a
+  order by q.name;
+end
+$$;
+
+comment on function _worker_findings is 'Private: returns doctor''s findings about workers and about max_backlog.';
+
 create or replace function alter_group_limits(
   queue text,
   group_key text,
@@ -12471,6 +13171,46 @@ Example:
   select max_attempts from pgq_sql.apply_task_options(
     job_ids => '{1}', tokens => '{1}', options => '{"max_attempts": 1}');
   -- 1
+$comment$;
+
+create or replace function backlog_limits()
+returns table (queue text, reason text, detail text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select q.name collate "default", h.reason, h.detail
+  from queue q, _holding_limits(q, clock) h
+  where q.current
+    -- A group has a row only if its jobs wait, and they need not be ready.
+    and (h.reason in ('group paused', 'group rate limit')
+      or exists (select from _ready_jobs(q.id, 1, clock)))
+  order by q.name, h.reason, h.detail collate "C";
+end
+$$;
+
+comment on function backlog_limits is $comment$
+Returns a row for each limit or pause for which jobs of a queue are waiting.
+
+`reason` is `paused`, `max running`, `rate limit`, `named limit`, `limit paused`, `group paused` or
+`group rate limit`, as in `explain_job`. `detail` names the limit and its value. A queue has at most
+one row for its groups.
+
+Unlike `explain_job`, it also returns a limit that has room at this moment but sets the pace: a rate
+of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached while
+a consumer is free.
+
+Example:
+  select queue, detail from pgq_sql.backlog_limits() where reason = 'rate limit';
 $comment$;
 
 comment on function change_jobs is $comment$
@@ -13080,8 +13820,9 @@ as $$
 #variable_conflict use_column
 begin
   return query select * from _snapshot_findings();
-  return query select * from _queue_findings();
+  -- Failing jobs come before the backlogs that they cause.
   return query select * from _job_findings();
+  return query select * from _queue_findings();
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
@@ -15382,6 +16123,69 @@ Example:
   -- {acked,claimed} | {1,2}
 $comment$;
 
+create or replace function stall_metrics()
+returns table (queue text, kind text, duration interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  with skipping as materialized (
+    select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  ), failing as materialized (
+    select f.queue, max(f.duration) as duration from _slowly_failing_jobs(clock) f group by f.queue
+  )
+  select q.name collate "default", k.kind, coalesce(k.duration, '0')
+  from queue q
+  left join skipping s on s.queue = q.name collate "C"
+  left join failing f on f.queue = q.name collate "C"
+  cross join lateral (
+    values
+      ('failing', f.duration),
+      ('group', greatest(
+        (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
+        (select max(h.duration) from _held_groups(q, clock) h))),
+      ('outage', (select o.duration from _outage(q, clock) o)),
+      ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
+      ('schedule', s.duration),
+      ('unknown_task', (
+        select clock - min(j.enqueued_at)
+        from _queue_lanes(q.id, clock) l
+        cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+        cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+        where j.lease_until is null and j.headers ? 'task'
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
+  ) k (kind, duration)
+  where q.current
+  order by q.name, k.kind;
+end
+$$;
+
+comment on function stall_metrics is $comment$
+Returns how long each kind of stall has lasted in each queue, for a metrics exporter.
+
+Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
+
+* `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
+* `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
+* `outage`: `jobs keep failing`, in an outage. A lower bound of the time without a success.
+* `running`: `long-running job`. The longest time for which such a job has run.
+* `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
+* `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
+
+Example:
+  select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
+  -- 00:00:00
+$comment$;
+
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -15663,6 +16467,10 @@ comment on column parked_rank.queue_id is 'Id of the queue.';
 
 comment on column parked_rank.sweep_at is 'When a sweep next checks whether the job is stored.';
 
+comment on column queue_minute.completed_at is 'Time of the last report of an acked job, or null.';
+
+comment on column queue_minute.retried_since is 'The part of retried that came after that report.';
+
 comment on column retry_state.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
 comment on column schedule.due_at is
@@ -15701,6 +16509,8 @@ comment on column throttle.counted_for is
   'The rate_interval with which counted_until was computed. Null means the current one.';
 
 comment on column given_retry_limit.version is null;
+
+comment on function _backlog_hint is null;
 
 comment on function _call_enqueue is null;
 
@@ -15823,6 +16633,8 @@ comment on sequence starts_known_from is null;
 comment on table done_job_legacy is null;
 
 comment on table given_retry_limit is null;
+
+drop function _backlog_hint;
 
 drop function _call_enqueue;
 

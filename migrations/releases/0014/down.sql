@@ -8,7 +8,8 @@ begin
     {done_jobs, view}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
     {lane, comment}, {throttle, comment}, {dormant_schedules, comment},
-    {declared_schedule, exclusive}, {schedule, comment}, {schedule_report, comment}}');
+    {declared_schedule, exclusive}, {schedule, comment}, {schedule_report, comment},
+    {queue_minute, comment}}');
 end $$;
 
 -- These stay empty, because the upgrade to 0013 has converted the rows that depended on them.
@@ -113,4 +114,5 @@ alter table if exists declared_schedule
 alter table if exists schedule_report drop column if exists list_digest;
 drop sequence if exists task_options_from;
 drop type if exists limit_place;
+alter table queue_minute drop column if exists completed_at, drop column if exists retried_since;
 alter table throttle drop column if exists counted_for;

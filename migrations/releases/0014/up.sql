@@ -11,7 +11,7 @@ begin
     {lane, comment}, {throttle, access exclusive}, {dormant_schedules, comment},
     {declared_schedule, access exclusive}, {schedule, comment},
     {schedule_report, access exclusive}, {schedule_declaration, exclusive},
-    {schedule_owner, exclusive}, {pruned_pause, exclusive}}');
+    {schedule_owner, exclusive}, {pruned_pause, exclusive}, {queue_minute, access exclusive}}');
 end $$;
 
 -- A downgrade keeps the new type, tables and columns, for the calls that it interrupts.
@@ -91,6 +91,10 @@ alter table declared_schedule
   add column if not exists first_application text collate "C";
 
 alter table schedule_report add column if not exists list_digest bytea;
+
+alter table queue_minute
+  add column if not exists completed_at timestamptz,
+  add column if not exists retried_since bigint not null default 0;
 
 alter table throttle add column if not exists counted_for interval;
 

@@ -103,6 +103,7 @@ _CUSTOM: dict[str, Route] = {
     "list_workers": Merge("order by r.worker, r.first_seen_at", queue="queue"),
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "queue_metrics": Merge('order by r.queue collate "C", r.dropped'),
+    "backlog_limits": Merge('order by r.queue collate "C", r.reason, r.detail collate "C"'),
     "stall_metrics": Merge('order by r.queue collate "C", r.kind'),
     "crashing_jobs": Merge('order by r.queue collate "C", r.crashes desc, r.job_id'),
     "task_stats": Merge('order by r.queue collate "C", r.task collate "C"', queue="queue"),

@@ -30,6 +30,10 @@ as $$
     group by p.group_key
   ) g
   where case when (select * from _has_group_limits((target).id))
-    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    -- A group that runs at its rate is not held for a moment before each claim. A pause
+    -- counts only until its end.
+    then (
+      select s.held_until is null or s.held_until <= clock and s.held_until = s.paused_until
+      from _group_limits(target, g.group_key, clock - interval '1 second') s)
     else true end
 $$;

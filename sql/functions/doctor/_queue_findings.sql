@@ -74,13 +74,13 @@ begin
   (select case when q.paused then 'info' else 'warning' end,
     case when q.paused then 'paused with jobs waiting' else 'backlog' end,
     format('queue "%s"', q.name),
-    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
-      date_trunc('second', s.oldest_ready)),
+    format('%s ready%s, the first for %s%s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready), case when not q.paused then a.cause end),
     case when q.paused
       then format('A pause can protect the jobs during an outage or a move between shards. If its '
         'reason has ended, run: select %I.resume_queue(%L);', current_schema(), q.name)
-      else (select * from _backlog_hint(q.id,
-        'Check that workers are running, add workers, or claim larger batches.')) end
+      else coalesce(a.hint,
+        'Check that workers are running, add workers, or claim larger batches.') end
   from late q
   cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
   -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
@@ -92,7 +92,9 @@ begin
     from queue_stats(q.name, max_counted) x where g.limited
     offset 0
   ) s
-  where s.oldest_ready > interval '5 minutes'
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where s.oldest_ready > interval '5 minutes' offset 0
+  ) a
   order by q.name);
 end
 $$;

@@ -1,6 +1,6 @@
 -- _retry_findings: returns doctor's findings about queues whose jobs keep failing.
 --
--- Notes:  It examines the given jobs, so that it needs no scan besides those of _job_findings.
+-- Notes:  It examines the given jobs, which _job_findings has found, and adds those of _outage.
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -35,7 +35,10 @@ begin
     group by r.queue_id
   )
   select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
-    case when failing.jobs > 0
+    case when outage.jobs is not null
+      then format('%s or more jobs are failing and none has succeeded for %s or more, such as '
+        'job %s', outage.jobs, date_trunc('second', outage.duration), outage.example)
+      when failing.jobs > 0
       then format('%s or more jobs have failed %s or more times, such as job %s',
         failing.jobs, _failure_threshold(), failing.example)
       else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
@@ -44,15 +47,20 @@ begin
     format('Fix the cause, then promote the jobs. To count them by error, run: '
       'select * from %I.count_retrying_by_error(%L);',
       current_schema(), jsonb_build_object('queue', q.name))
-  from failing
-  cross join lateral (
-    select v.name from queue v
-    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
-  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
-  where case
+  from queue q
+  left join failing on failing.queue_id = q.id
+  left join lateral _outage(q, clock) outage on true
+  left join lateral (
+    select * from _recent_outcomes(q.id, minutes, clock) where failing.jobs is not null offset 0
+  ) recent on true
+  where q.current and not _is_paused(q.id, q.paused) and case
+    when outage.jobs is not null then true
     -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
     -- failures that workers have reported therefore count too.
-    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed = 0 then recent.retried >= 20 or failing.jobs >= 1
+      -- The successes beside a job that has just begun to fail may not have been reported yet.
+      and ((select min(e.failed_at) from job_error e where e.job_id = failing.example)
+        > (select * from _reported_until(q.name))) is not true
     when recent.completed < 100 then failing.jobs >= 3
     -- A busy queue usually has a few jobs that always fail.
     else failing.jobs >= 20

@@ -15,12 +15,18 @@ declare
 begin
   return query
   select 'warning', 'backlog behind group', format('queue "%s"', q.name),
-    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
-      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
-    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or pause the group with pause_group and then cancel its jobs. '
-      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
-  from queue q, _group_stall(q, clock) g
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"%s',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200),
+      coalesce(a.cause, ', whose group_limit is ' || nullif(l.slots, unlimited()))
+    ) collate "default",
+    case when exists (select from _outage(q, clock))
+      then 'The jobs that hold the slots are failing. Fix the cause, and the others will follow.'
+      else coalesce(a.hint, 'Check the job that holds the group''s slot. Raise the group''s limit '
+        'with set_group_limits, or pause the group with pause_group and then cancel its jobs.')
+    end || ' ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g, _group_limits(q, g.key, clock) l
+  -- The condition on g keeps the planner from computing the advice for every queue.
+  cross join lateral (select * from _backlog_advice(q.id, clock) where g.jobs > 0 offset 0) a
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
 

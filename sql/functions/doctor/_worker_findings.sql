@@ -1,4 +1,4 @@
--- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
+-- _worker_findings: returns doctor's findings about workers and about max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
@@ -35,7 +35,14 @@ begin
     ) p (grace)
     where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
   ), unserved as materialized (
-    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
+    -- A consumer that does not report leaves no trace while it waits for a rate limit. If the
+    -- queue's workers did report, their end is known without that wait.
+    select d.target, d.id, d.name, d.waited,
+      case when d.grace > '1 minute'
+        and exists (select from worker_report r where _serves_queue(r.queues, d.name))
+        then interval '1 minute' else d.grace end as grace
+    from waiting d
+    where not (served <> '{}' and _serves_queue(served, d.name))
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
@@ -66,7 +73,8 @@ begin
   end
   order by d.name)
   union all
-  (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+  (select 'warning', case w.state when 'silent' then 'silent worker' else 'stalled worker' end,
+    format('worker "%s"', w.worker),
     case w.state
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
@@ -90,12 +98,14 @@ begin
 
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
-    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    (select * from _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.'))
+    format('more than %s ready, the first for %s%s',
+      o.value, date_trunc('second', b.oldest_ready), a.cause),
+    coalesce(a.hint, 'Add workers, or raise max_backlog with alter_queue.')
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
-  where b.backlog > o.value::integer
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where b.backlog > o.value::integer offset 0) a
   order by q.name;
 end
 $$;

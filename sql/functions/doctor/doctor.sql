@@ -17,8 +17,9 @@ as $$
 #variable_conflict use_column
 begin
   return query select * from _snapshot_findings();
-  return query select * from _queue_findings();
+  -- Failing jobs come before the backlogs that they cause.
   return query select * from _job_findings();
+  return query select * from _queue_findings();
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();

@@ -32,6 +32,7 @@ begin
       ('group', greatest(
         (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
         (select max(h.duration) from _held_groups(q, clock) h))),
+      ('outage', (select o.duration from _outage(q, clock) o)),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (
@@ -54,6 +55,7 @@ Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports th
 
 * `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
 * `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
+* `outage`: `jobs keep failing`, in an outage. A lower bound of the time without a success.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
 * `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.

@@ -36,6 +36,10 @@ begin
   update queue_minute m
   set completed = m.completed + coalesce(figures['completed']::bigint, 0),
     retried = m.retried + coalesce(figures['retried']::bigint, 0),
+    completed_at = case when figures['completed']::bigint > 0
+      then greatest(m.completed_at, clock) else m.completed_at end,
+    retried_since = case when figures['completed']::bigint > 0 then 0
+      else m.retried_since + coalesce(figures['retried']::bigint, 0) end,
     dead = m.dead + coalesce(figures['dead']::bigint, 0),
     waits = m.waits + coalesce(figures['waits']::bigint, 0),
     wait_seconds = m.wait_seconds + coalesce(round(figures['wait_seconds']::numeric, 9), 0),

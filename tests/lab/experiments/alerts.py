@@ -23,6 +23,7 @@ import tempfile
 import time
 import urllib.request
 from contextlib import ExitStack, contextmanager, suppress
+from datetime import timedelta
 from functools import partial
 from pathlib import Path
 
@@ -242,6 +243,16 @@ def stall_situations(watch, conn, client):
         with workers.running(old_code.worker()):
             fired()
         cancel_jobs("new")
+
+    with watch.situation("every job of a queue fails", "PgqOutage down") as fired:
+        client.create_queue("down", retry_delay=timedelta(hours=1))
+        client.enqueue_many("down", range(20))
+        conn.execute(
+            "select pgq_sql.retry(job_id, token, 'no') from pgq_sql.claim('down', 'sql', 20)"
+        )
+        client.report_worker("down", ["down"], counts={"down": {"retried": 20}})
+        fired()
+        cancel_jobs("down")
 
     label = "a scheduled job that usually takes a second hangs, so its schedule skips ticks"
     alerts = "PgqLongRunningJob hanging", "PgqScheduleSkipping hanging"

@@ -264,6 +264,7 @@ def call_every_method(call, role, forever):
     record("estimate_jobs")
     record("queue_metrics")
     record("stall_metrics")
+    record("backlog_limits")
     record("crashing_jobs")
     record("alter_queue", "q", dead_group="block")
     record("enqueue_many", "q", [1, 2, 3], group_keys=[SPECIAL, SPECIAL, None])

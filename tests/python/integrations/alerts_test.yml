@@ -13,6 +13,7 @@ tests:
       - {series: 'pgq_retrying_attempts{queue="q"}', values: 1x10 2 3 0 2x22}
       - {series: 'pgq_stall_seconds{queue="q",kind="failing"}', values: 0x10 20 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="group"}', values: 0x10 310 0x24}
+      - {series: 'pgq_stall_seconds{queue="q",kind="outage"}', values: 0x10 35 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="running"}', values: 0x10 70 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="schedule"}', values: 0x10 70 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="unknown_task"}', values: 0x10 5+60x4 0x20}
@@ -45,6 +46,15 @@ tests:
       - expr: *firing
         eval_time: 4m
         exp_samples: [{labels: '{alertname="PgqShardDown",shard="2"}', value: 1}]
+
+  - name: no job succeeds for some minutes
+    interval: 1m
+    input_series:
+      - *up
+      - {series: 'pgq_stall_seconds{queue="q",kind="outage"}', values: 0 40+60x3 0x3}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m, exp_samples: [{labels: '{alertname="PgqOutage",kind="outage",queue="q"}', value: 1}]}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
 
   - name: a backlog counts unless the queue is paused or a dead-letter queue of its installation
     interval: 1m

@@ -276,6 +276,7 @@ CALLS = {
         "list_jobs(state => 'dead', n => 5)",
     ],
     "queue_metrics": per_queue("queue_metrics()"),
+    "backlog_limits": per_queue("backlog_limits()"),
     "stall_metrics": per_queue("stall_metrics()"),
     "crashing_jobs": per_queue("crashing_jobs()"),
     "retry_window": "retry_window('q')",

@@ -45,7 +45,7 @@ def details(client, finding):
 
 def stalls(client):
     (family,) = (one for one in QueueMetrics(client).collect() if one.name == "pgq_stall_seconds")
-    assert len(family.samples) == 5
+    assert len(family.samples) == 6
     return {one.labels["kind"]: one.value for one in family.samples if one.value}
 
 
@@ -77,6 +77,7 @@ class TestGroupBacklog:
         at(301)
         assert details(client, "backlog behind group") == [
             f'153 or more jobs wait for a slot, the first for 00:05:01; most are in group "{ODD}"'
+            ", whose group_limit is 1"
         ]
         assert stalls(client) == {"group": 301}
         assert set() < linked_jobs(web, "backlog behind group") <= ids

@@ -101,7 +101,7 @@ WAYS = {
         f"{JOB}; {REPORT}",
         "ready",
         "no live worker, ready",
-        "backlog, no live worker, stalled worker",
+        "backlog, no live worker, silent worker",
         later="sweep()",
     ),
     "stalled worker": Way(
@@ -331,7 +331,8 @@ def test_every_source_gives_the_same_account(way, conn, client, database, caplog
             html.unescape(web.get(path).text)
             for path in ("/", f"/jobs/{job_id}", f"/jobs?queue=q&state={way.state}", "/dead")
         )
-    assert all(f"{one.subject}: {one.finding}</b>" in overview for one in findings)
+    unlinked = re.sub("</?a[^>]*>", "", overview)
+    assert all(f"{one.subject}: {one.finding}</b>" in unlinked for one in findings)
     assert re.search(r"Failures</h2>\s*<p><strong>(\d+)", overview)[1] == str(way.failures)
     assert f"badge {way.state}" in re.search(r"<h1>.*</h1>", page)[0]
     assert all(one.detail in page for one in explained)

@@ -9,7 +9,6 @@ from playwright.sync_api import expect
 
 from pgq_sql.web._common import _counts
 from support.commands.cli import pgq, pgq_json
-from support.pages import set_clock
 
 HOUR = timedelta(hours=1)
 
@@ -177,8 +176,7 @@ def test_the_total_counts_a_moving_job_once(page, url, client, conn, monkeypatch
 
 def test_stalled_workers_share_a_line(page, url, client, conn):
     for number in range(29):
-        client.report_worker(f"killed-{number}", ["q"])
-    set_clock(conn, "clock_timestamp()", 40)
+        client.report_worker(f"ill-{number}", ["q"], problem="ill", every=timedelta(hours=1))
     client.report_worker("stuck", ["q"], problem="a handler <b>hangs</b>")
     client.alter_queue("q", max_backlog=0)
     client.enqueue("q")

@@ -50,7 +50,8 @@ def test_health_names_the_queue_whose_jobs_die(web, client, letters):
     (job,) = client.claim("q", "w")
     client.retry(job.job_id, job.token, "KeyError")
     for path in ("/", "/queue?name=q"):
-        assert 'queue "q": jobs are dying' in html.unescape(web.get(path).text)
+        text = re.sub("</?a[^>]*>", "", web.get(path).text)
+        assert 'queue "q": jobs are dying' in html.unescape(text)
     assert "jobs are dying" not in web.get("/queue?name=other").text
 
 
@@ -65,13 +66,13 @@ def test_an_outage_shows_its_causes_first_and_every_finding(page, url, client, c
     page.goto(url)
     # Other tests on the same server can cause findings about vacuum.
     lines = page.locator("#health > details > summary b", has_text=re.compile("worker|backlog"))
-    expect(lines).to_have_text(["no live worker (12)", "stalled worker (2)", "backlog (12)"])
+    expect(lines).to_have_text(["no live worker (12)", "silent worker (2)", "backlog (12)"])
     lines.last.click()
     expect(page.get_by_role("link", name="Show jobs")).to_have_count(12)
 
     page.goto(f"{url}/queue?name=q7")
     expect(lines).to_have_text(
-        ['queue "q7": no live worker', 'worker "victim": stalled worker', 'queue "q7": backlog']
+        ['queue "q7": no live worker', 'worker "victim": silent worker', 'queue "q7": backlog']
     )
 
 

@@ -53,7 +53,7 @@ select throws_ok($$ select queue_series(step => '90 s') $$, '22023', null, 'step
 
 -- Missing and stalled workers.
 select is(pg_temp.found('no live worker'), 'queue "a_1", queue "ab1"', 'no worker is live');
-select is(pg_temp.found('stalled worker'), 'worker "w"', 'only the silent instance is reported');
+select is(pg_temp.found('silent worker'), 'worker "w"', 'only the silent instance is reported');
 select report_worker('busy', '{a_*}', running => 1);
 select is(pg_temp.found('no live worker'), 'queue "ab1"', 'a pattern serves its queues');
 select enqueue('ab1', visibility_timeout => '5 min') from generate_series(1, 3);

@@ -7,7 +7,15 @@ from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import sql_arguments
-from ...models import CrashingJob, QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
+from ...models import (
+    BacklogLimit,
+    CrashingJob,
+    QueueFigures,
+    SeriesPoint,
+    Stall,
+    TaskStats,
+    WorkerState,
+)
 from .base import BaseClient
 
 
@@ -27,6 +35,10 @@ class Monitoring(BaseClient):
     def stall_metrics(self, *, conn: Joinable | None = None) -> list[Stall]:
         """Return how long each kind of stall has lasted."""
         return [Stall(*row) for row in self._rows(conn, "stall_metrics")]
+
+    def backlog_limits(self, *, conn: Joinable | None = None) -> list[BacklogLimit]:
+        """Return the limits and pauses for which the jobs of each queue are waiting."""
+        return [BacklogLimit(*row) for row in self._rows(conn, "backlog_limits")]
 
     def crashing_jobs(self, *, conn: Joinable | None = None) -> list[CrashingJob]:
         """Return the live jobs that have crashed three or more times in a row."""

@@ -17,7 +17,7 @@ from starlette.requests import Request
 
 from ...models import Finding
 from ...words import Severity
-from .._common._queries import Row, client_of
+from .._common._queries import Row, client_of, existing_queues
 from .._common._render import url
 
 _FILTER = re.compile(r"\.find_jobs\((E?)'(.*)'\);$")
@@ -35,7 +35,7 @@ _STATES = {
 }
 """The findings about a queue whose hint has no filter, and the state of their jobs."""
 
-_CAUSES = ("no live worker", "stalled worker")
+_CAUSES = ("no live worker", "silent worker", "stalled worker", "jobs keep failing")
 _SYMPTOMS = ("backlog", "backlog above threshold", "backlog behind group")
 
 
@@ -43,17 +43,42 @@ def health(request: Request, queue: str | None = None, limits: Iterable[str] = (
     """Return the template values for the findings about a queue and its limits, or for all.
 
     Findings with the same name and severity share a line, so that an outage of many queues or
-    workers does not displace the others.
+    workers does not displace the others. A backlog that a limit holds has another remedy than the
+    rest, and therefore another line. `marks` and `holding` are for the rows of queues.
     """
-    findings = client_of(request).doctor()
+    client = client_of(request)
+    findings = client.doctor()
+    holding: dict[str, list[str]] = {}
+    for one in client.backlog_limits():
+        if one.reason != "paused":  # a paused queue has a badge
+            holding.setdefault(one.queue, []).append(one.detail)
     if queue is not None:
         findings = _of_queue(request, findings, queue, limits)
     if request.state.hide_payloads:
         findings = list(map(_without_hidden, findings))
     lines: dict[tuple[str, str], list[Finding]] = {}
+    marks: dict[str, dict[str, str]] = {}
     for found in sorted(findings, key=_rank):
-        lines.setdefault((found.severity, found.finding), []).append(found)
-    return {"lines": list(lines.values()), "link": partial(_jobs_link, request)}
+        name, title = _queue_of(found), found.finding
+        if name is not None and found.severity != "info":
+            marks.setdefault(name, {}).setdefault(found.finding, found.severity)
+        if title in _SYMPTOMS and name in holding:
+            title += " at a limit"
+        lines.setdefault((found.severity, title), []).append(found)
+    names = {name for name in map(_queue_of, findings) if name is not None}
+    return {
+        "lines": [(title, line) for (_, title), line in lines.items()],
+        "marks": marks,
+        "holding": holding,
+        "queue_of": _queue_of,
+        "linked": existing_queues(request, sorted(names)) if queue is None else (),
+        "link": partial(_jobs_link, request),
+    }
+
+
+def _queue_of(found: Finding) -> str | None:
+    """Return the name of the queue that is the subject of a finding, if any."""
+    return found.subject[7:-1] if found.subject.startswith('queue "') else None
 
 
 def _of_queue(
@@ -61,7 +86,7 @@ def _of_queue(
 ) -> list[Finding]:
     """Keep the findings about a queue, its named limits and its workers."""
     subjects = {f'queue "{queue}"', *(f'limit "{name}"' for name in limits)}
-    if any(found.finding == "stalled worker" for found in findings):
+    if any(found.subject.startswith('worker "') for found in findings):
         subjects |= {f'worker "{one.worker}"' for one in client_of(request).list_workers(queue)}
     return [found for found in findings if found.subject in subjects]
 
@@ -82,7 +107,7 @@ def _without_hidden(found: Finding) -> Finding:
 
 def _jobs_link(request: Request, found: Finding) -> str | None:
     """Return the URL of the jobs that a finding concerns, or None if it concerns no jobs."""
-    queue = found.subject.removeprefix('queue "').removesuffix('"')
+    queue = _queue_of(found)
     if found.finding == "jobs are dying":
         return url(request, "/dead", queue=queue)  # this page also has the dead letters
     if found.finding in _STATES:
