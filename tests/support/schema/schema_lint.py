@@ -66,6 +66,7 @@ INLINED = [
     "_has_parked_jobs",
     "_group_backlog",
     "_backlog_advice",
+    "_backlog_hint",
     "_reported_until",
     "_has_evidence_of_claims",
     "_queue_lanes",
