@@ -188,7 +188,7 @@ def test_stalled_workers_share_a_line(page, url, client, conn):
     line.get_by_text("stalled worker (30)").click()
     expect(line.locator("details:visible")).to_have_count(30)
     line.get_by_text("a handler <b>hangs</b>").click()
-    expect(line.get_by_text("Check its handlers")).to_be_visible()
+    expect(line.locator("p:visible")).to_contain_text("Check its handlers")
     line.get_by_text("Show workers").first.click()
     expect(page.locator("tbody tr")).to_have_count(30)
 
