@@ -102,6 +102,19 @@ def test_the_timeout_applies_to_actions(database, conn, url):
         assert web.post(url, data=form, follow_redirects=False).status_code == 504
 
 
+@pytest.mark.parametrize("url", ["/", "/queues", "/queue?name=q"])
+@pytest.mark.usefixtures("client")
+def test_a_page_loads_although_doctor_times_out(database, monkeypatch, url):
+    def doctor(_client):
+        raise psycopg.errors.QueryCanceled
+
+    monkeypatch.setattr(Client, "doctor", doctor)
+    with opened(database) as web:
+        page = web.get(url).raise_for_status().text
+    assert "Health is unknown" in page
+    assert "No problems found" not in page
+
+
 @pytest.mark.parametrize("autocommit", [False, True])
 def test_a_failed_query_leaves_a_pools_connection_unchanged(database, autocommit):
     kwargs = {"autocommit": autocommit}

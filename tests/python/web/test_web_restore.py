@@ -154,3 +154,11 @@ def test_restore_warns_of_a_handler_that_may_still_run(web, client, chain):
     client.claim("q", "w")
     client.cancel(1)
     assert "that handler may still be running" in web.get("/jobs/1/restore").text
+
+
+def test_restore_says_once_why_a_job_is_suspended(web, client, chain):
+    client.cancel(2)
+    client.dead_letter_job(1, "<broken>; größer")
+    page = submit(web, web.get("/jobs/2/restore"), "Restore 1 job")
+    assert "is suspended: job 2: job 1 died: &lt;broken&gt;; größer" in page.text
+    assert "Warning:" not in web.get(page.url).text

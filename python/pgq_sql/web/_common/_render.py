@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import partial
 from http import HTTPStatus
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from starlette.requests import Request
@@ -25,6 +25,9 @@ _TEMPLATES = Environment(
 _TEMPLATES.filters.update({function.__name__: function for function in _format.FILTERS})
 _NOT_PASSED_ON = dict.fromkeys(("outcome", "selected"))
 """The parameters that apply to one page, and not to its links."""
+_WARNING_COOKIE = "pgq_warning"
+_MAX_WARNING = 2000
+"""The length of that cookie. By default, nginx accepts 4 kB of response headers."""
 _MARKUP_OR_CONTROLS = re.compile(
     rf"(<textarea[^<]*|<[^>]*>)|(?![\t\n\r]){CONTROLS.pattern.removesuffix('+')}"
 )
@@ -54,7 +57,8 @@ def render(
 
     If `starts_live` is false, the user must first turn that on.
     """
-    outcomes = messages(request.query_params.getlist("outcome"))
+    outcomes = list(messages(request.query_params.getlist("outcome")))
+    warning = request.cookies.get(_WARNING_COOKIE) if outcomes else None
     page = _TEMPLATES.get_template(f"{template}.html").render(
         values,
         request=request,
@@ -63,9 +67,24 @@ def render(
         url=partial(url, request),
         here=lambda **changes: _query({**request.query_params, **_NOT_PASSED_ON, **changes}),
         entered=getattr(request.state, "form", {}),
-        outcomes=list(outcomes),
+        outcomes=[*outcomes, unquote(warning)] if warning else outcomes,
     )
-    return HTMLResponse(_show_controls(page), status)
+    response = HTMLResponse(_show_controls(page), status)
+    if warning:
+        response.delete_cookie(_WARNING_COOKIE, url(request, "/"))
+    return response
+
+
+def pass_on_warnings(request: Request, response: Response, warnings: list[str]) -> None:
+    """Make the page that follows an action show the server's warnings.
+
+    A cookie carries them, so that a link cannot supply a message.
+    """
+    if text := quote(" ".join(f"Warning: {one}" for one in warnings), safe=""):
+        if len(text) > _MAX_WARNING:
+            text = text[:_MAX_WARNING].rpartition("%")[0] + quote("…")
+        path = url(request, "/")
+        response.set_cookie(_WARNING_COOKIE, text, max_age=60, path=path, httponly=True)
 
 
 def _show_controls(page: str) -> str:

@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import get_args
 
+from psycopg.errors import QueryCanceled
 from starlette.requests import Request
 
 from ...models import Finding
@@ -47,9 +48,12 @@ def health(request: Request, queue: str | None = None, limits: Iterable[str] = (
     rest, and therefore another line. `marks` and `holding` are for the rows of queues.
     """
     client = client_of(request)
-    findings = client.doctor()
+    try:
+        findings, reached, is_checked = client.doctor(), client.backlog_limits(), True
+    except QueryCanceled:  # The rest of the page is still of use.
+        findings, reached, is_checked = [], [], False
     holding: dict[str, list[str]] = {}
-    for one in client.backlog_limits():
+    for one in reached:
         if one.reason != "paused":  # a paused queue has a badge
             holding.setdefault(one.queue, []).append(one.detail)
     if queue is not None:
@@ -68,6 +72,7 @@ def health(request: Request, queue: str | None = None, limits: Iterable[str] = (
     names = {name for name in map(_queue_of, findings) if name is not None}
     return {
         "lines": [(title, line) for (_, title), line in lines.items()],
+        "is_checked": is_checked,
         "marks": marks,
         "holding": holding,
         "queue_of": _queue_of,
