@@ -1574,15 +1574,11 @@ comment on column stopped_attempt.number is
 -- history expires. A redrive keeps these rows. A deletion skips those that are locked, and may not
 -- lock the external ids. _sweep_discarded_jobs finds them through this table.
 --
--- The index is not unique, because an insert would then wait for a sweep that deletes an equal row.
+-- A writer locks the row that a job already has. A sweep would otherwise consume that row before
+-- the writer commits, and could postpone the side rows again.
 create table discarded_job (
-  job_id bigint not null
+  job_id bigint primary key
 );
-
-create index discarded_job_id on discarded_job (job_id);
-
--- Without a primary key, a published table needs this to allow deletes.
-alter table discarded_job replica identity full;
 
 comment on table discarded_job is 'Jobs whose side rows the next sweep must check.';
 comment on column discarded_job.job_id is 'Id of the job.';
@@ -4701,7 +4697,7 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
-    ('discarded_job_id', 'discarded_job', 'plain',
+    ('discarded_job_pkey', 'discarded_job', 'primary',
       '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),
@@ -16553,7 +16549,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  return exists (select from done_job d where d.id = job_id) and exists (
+  -- A lookup in history reads every partition, so this omits those that it can.
+  return exists (
     with recursive lineage (id) as (
       select job_id
       union
@@ -16564,8 +16561,13 @@ begin
       ) l
     )
     select
-    from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
-    where d.restore_data ? 'resubmitted');
+    from lineage a, lateral (
+      select x.restore_data from done_job x
+      where x.id = a.id and not exists (select from job j where j.id = a.id)
+      limit 1
+    ) d
+    where d.restore_data ? 'resubmitted'
+  ) and exists (select from done_job d where d.id = job_id);
 end
 $$;
 
@@ -17111,7 +17113,8 @@ begin
   end if;
   update link l
   set outcome = null, error = null
-  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  -- For IS TRUE, see _restore_links.
+  where l.on_id = any (ids) and l.on_id > 0 and (l.job_id = parent_id) is true;
   if not found then
     return false;
   end if;
@@ -17305,8 +17308,9 @@ begin
     order by j.parent_id
   loop
     continue when _rejoin_absent_parent(children, parent);
+    -- IS TRUE prevents a scan of link_of, which would read the links of all the parent's children.
     delete from link l
-    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    where l.on_id = any (children) and l.on_id > 0 and (l.job_id = parent) is true;
     perform _attach_children(children, parent);
   end loop;
   perform _flag_linked(ids);
@@ -17654,7 +17658,11 @@ declare
       )
       select w.id
       from (select x.id from waiting x limit 100) w,
-        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
+        lateral (
+          select x.restore_data from done_job x
+          where x.id = w.id and not exists (select from job j where j.id = w.id)
+          offset 0
+        ) d
       where d.restore_data ?& '{resubmitted,cause}'
       limit 1
     ) superseded
@@ -20600,7 +20608,7 @@ comment on function _move_to_dead is 'Private: replaces jobs with dead letters o
 -- _record_discarded_jobs: makes the next sweep check the side rows of jobs that have left dead_job,
 -- or have left history early.
 --
--- Locks:  the new rows of discarded_job.
+-- Locks:  their rows of discarded_job. It can wait for a sweep if a job already has one.
 -- Notes:  If the jobs are deleted, call it after _delete_side_rows.
 create or replace function _record_discarded_jobs(ids bigint[])
 returns void
@@ -20610,7 +20618,8 @@ set search_path from current
 as $$
 begin
   insert into discarded_job (job_id)
-  select distinct s.job_id from _postponed_side_rows(ids) s;
+  select distinct s.job_id from _postponed_side_rows(ids) s
+  on conflict (job_id) do update set job_id = excluded.job_id where false;
 end
 $$;
 
@@ -21036,17 +21045,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  entries tid[];
-  ids bigint[];
+  ids constant bigint[] := array(
+    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
   side record;
   locked tid[];
   skipped bigint[] := '{}'::bigint[];
 begin
-  select array_agg(x.ctid), array_agg(x.job_id) into entries, ids
-  from (
-    select d.ctid, d.job_id from discarded_job d order by d.job_id limit n for update skip locked
-  ) x;
-  if entries is null then
+  if cardinality(ids) = 0 then
     return false;
   end if;
   for side in
@@ -21063,8 +21068,8 @@ begin
       select u.id from unnest(side.addresses, side.job_ids) u (address, id)
       where u.address not in (select unnest(locked)));
   end loop;
-  delete from discarded_job d where d.ctid = any (entries) and d.job_id <> all (skipped);
-  return found and cardinality(entries) = n;
+  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
+  return found and cardinality(ids) = n;
 end
 $$;
 
@@ -30839,7 +30844,8 @@ begin
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
   -- Unlike _record_discarded_jobs, this looks for no side rows, since most dead jobs have some.
-  insert into discarded_job (job_id) select unnest(ids);
+  insert into discarded_job (job_id) select distinct unnest(ids)
+  on conflict on constraint discarded_job_pkey do update set job_id = excluded.job_id where false;
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -30922,6 +30928,10 @@ returns void
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   obstacles constant text[] := array(
@@ -30932,7 +30942,8 @@ declare
       -- _check_restored_job reports the descendants.
       and not exists (
         select from link l
-        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark())
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark()
+        offset 0)
     order by 1);
 begin
   if obstacles <> '{}' then
@@ -41309,10 +41320,7 @@ begin
     _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
-    -- Before release 0014, only the error showed a death at max_crashes.
-    case when r.reason = 'max attempts exceeded' and starts_with(r.error, 'max_crashes reached: ')
-      then 'max crashes reached' else r.reason end,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)

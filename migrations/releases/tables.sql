@@ -218,12 +218,8 @@ create table stopped_attempt (
 );
 
 create table discarded_job (
-  job_id bigint not null
+  job_id bigint primary key
 );
-
-create index discarded_job_id on discarded_job (job_id);
-
-alter table discarded_job replica identity full;
 
 create table run_limit (
   job_id bigint not null,

@@ -41,7 +41,7 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
-    ('discarded_job_id', 'discarded_job', 'plain',
+    ('discarded_job_pkey', 'discarded_job', 'primary',
       '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),

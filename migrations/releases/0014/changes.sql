@@ -438,10 +438,7 @@ begin
     _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
-    -- Before release 0014, only the error showed a death at max_crashes.
-    case when r.reason = 'max attempts exceeded' and starts_with(r.error, 'max_crashes reached: ')
-      then 'max crashes reached' else r.reason end,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
@@ -2875,7 +2872,7 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
-    ('discarded_job_id', 'discarded_job', 'plain',
+    ('discarded_job_pkey', 'discarded_job', 'primary',
       '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),
@@ -5682,6 +5679,39 @@ return coalesce(
   application collate "C" = other_application, queues collate "C" && other_queues, true);
 
 comment on function _is_same_service is 'Private: returns whether two declarers of a schedule belong to one service. Their names decide if both have one, and otherwise whether they share a queue. Null queues are unknown.';
+
+create or replace function _is_superseded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- A lookup in history reads every partition, so this omits those that it can.
+  return exists (
+    with recursive lineage (id) as (
+      select job_id
+      union
+      -- A cascade repeats this walk for each job, so it avoids the calls of _linked_parent.
+      select l.job_id
+      from lineage a, lateral (
+        select x.job_id from link x where x.on_id = a.id and x.on_id > 0 and x.child limit 1
+      ) l
+    )
+    select
+    from lineage a, lateral (
+      select x.restore_data from done_job x
+      where x.id = a.id and not exists (select from job j where j.id = a.id)
+      limit 1
+    ) d
+    where d.restore_data ? 'resubmitted'
+  ) and exists (select from done_job d where d.id = job_id);
+end
+$$;
 
 create or replace function _is_tenant(queue_id bigint, key text)
 returns setof boolean
@@ -8814,7 +8844,8 @@ set search_path from current
 as $$
 begin
   insert into discarded_job (job_id)
-  select distinct s.job_id from _postponed_side_rows(ids) s;
+  select distinct s.job_id from _postponed_side_rows(ids) s
+  on conflict (job_id) do update set job_id = excluded.job_id where false;
 end
 $$;
 
@@ -9228,7 +9259,8 @@ begin
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
   -- Unlike _record_discarded_jobs, this looks for no side rows, since most dead jobs have some.
-  insert into discarded_job (job_id) select unnest(ids);
+  insert into discarded_job (job_id) select distinct unnest(ids)
+  on conflict on constraint discarded_job_pkey do update set job_id = excluded.job_id where false;
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -9360,7 +9392,8 @@ begin
   end if;
   update link l
   set outcome = null, error = null
-  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  -- For IS TRUE, see _restore_links.
+  where l.on_id = any (ids) and l.on_id > 0 and (l.job_id = parent_id) is true;
   if not found then
     return false;
   end if;
@@ -9865,6 +9898,10 @@ returns void
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   obstacles constant text[] := array(
@@ -9875,7 +9912,8 @@ declare
       -- _check_restored_job reports the descendants.
       and not exists (
         select from link l
-        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark())
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark()
+        offset 0)
     order by 1);
 begin
   if obstacles <> '{}' then
@@ -9928,8 +9966,9 @@ begin
     order by j.parent_id
   loop
     continue when _rejoin_absent_parent(children, parent);
+    -- IS TRUE prevents a scan of link_of, which would read the links of all the parent's children.
     delete from link l
-    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    where l.on_id = any (children) and l.on_id > 0 and (l.job_id = parent) is true;
     perform _attach_children(children, parent);
   end loop;
   perform _flag_linked(ids);
@@ -11876,17 +11915,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  entries tid[];
-  ids bigint[];
+  ids constant bigint[] := array(
+    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
   side record;
   locked tid[];
   skipped bigint[] := '{}'::bigint[];
 begin
-  select array_agg(x.ctid), array_agg(x.job_id) into entries, ids
-  from (
-    select d.ctid, d.job_id from discarded_job d order by d.job_id limit n for update skip locked
-  ) x;
-  if entries is null then
+  if cardinality(ids) = 0 then
     return false;
   end if;
   for side in
@@ -11903,8 +11938,8 @@ begin
       select u.id from unnest(side.addresses, side.job_ids) u (address, id)
       where u.address not in (select unnest(locked)));
   end loop;
-  delete from discarded_job d where d.ctid = any (entries) and d.job_id <> all (skipped);
-  return found and cardinality(entries) = n;
+  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
+  return found and cardinality(ids) = n;
 end
 $$;
 
@@ -12716,7 +12751,11 @@ declare
       )
       select w.id
       from (select x.id from waiting x limit 100) w,
-        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
+        lateral (
+          select x.restore_data from done_job x
+          where x.id = w.id and not exists (select from job j where j.id = w.id)
+          offset 0
+        ) d
       where d.restore_data ?& '{resubmitted,cause}'
       limit 1
     ) superseded

@@ -4,7 +4,7 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {all_jobs, comment}, {dead_jobs, comment},
-    {dead_job, access exclusive}, {discarded_job, access exclusive},
+    {dead_job, access exclusive}, {discarded_job, comment},
     {done_jobs, view}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
     {lane, comment}, {throttle, comment}, {dormant_schedules, comment},
@@ -86,8 +86,6 @@ begin
     return;
   end if;
   update dead_job d set reason = 'max attempts exceeded' where d.reason = 'max crashes reached';
-  delete from discarded_job d
-  where d.ctid not in (select min(x.ctid) from discarded_job x group by x.job_id);
   if current_setting('pgq_install.removing') = 'on' then
     return;
   end if;
@@ -99,11 +97,9 @@ begin
   end loop;
 end $$;
 
--- On a subscriber, these statements fail until it has received the changes above.
+-- On a subscriber, this fails until it has received the changes above.
 alter table dead_job add constraint dead_job_reason_check check (
   reason in ('failed', 'max attempts exceeded', 'expired', 'parent died', 'queue dropped'));
-drop index discarded_job_id;
-alter table discarded_job add primary key (job_id), replica identity default;
 
 -- At the next downgrade.
 drop table if exists named_limit, limit_pause, limit_usage, parked_rank, schedule_definition;

@@ -4,7 +4,7 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {all_jobs, comment}, {dead_jobs, comment},
-    {dead_job, access exclusive}, {discarded_job, access exclusive},
+    {dead_job, access exclusive}, {discarded_job, comment},
     {done_jobs, view}, {done_job_legacy, access exclusive},
     {given_retry_limit, access exclusive}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
@@ -106,9 +106,6 @@ where q.id = t.queue_id and q.current and t.counted_for is null
   and not exists (
     select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass));
 
-alter table discarded_job drop constraint discarded_job_pkey, replica identity full;
-create index discarded_job_id on discarded_job (job_id);
-
 -- A constraint with the new reason would have to read the table. Imports check the reason.
 alter table dead_job drop constraint dead_job_reason_check;
 
@@ -159,16 +156,6 @@ begin
           'publisher. Try again when the subscriber has caught up. See "Move the history of 0001" '
           'in the manual.';
   end if;
-end $$;
-
--- A death at max_crashes now has its own reason. Only the error showed it.
-do $$
-begin
-  if _is_subscriber() then
-    return;
-  end if;
-  update dead_job d set reason = 'max crashes reached'
-  where d.reason = 'max attempts exceeded' and starts_with(d.error, 'max_crashes reached: ');
 end $$;
 
 -- A retry no longer holds the slot of a tenant, but nothing would unpark the jobs behind it.

@@ -99,7 +99,8 @@ begin
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
   -- Unlike _record_discarded_jobs, this looks for no side rows, since most dead jobs have some.
-  insert into discarded_job (job_id) select unnest(ids);
+  insert into discarded_job (job_id) select distinct unnest(ids)
+  on conflict on constraint discarded_job_pkey do update set job_id = excluded.job_id where false;
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);

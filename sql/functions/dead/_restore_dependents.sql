@@ -7,6 +7,10 @@ returns void
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   obstacles constant text[] := array(
@@ -17,7 +21,8 @@ declare
       -- _check_restored_job reports the descendants.
       and not exists (
         select from link l
-        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark())
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark()
+        offset 0)
     order by 1);
 begin
   if obstacles <> '{}' then

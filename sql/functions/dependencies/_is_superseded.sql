@@ -14,7 +14,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  return exists (select from done_job d where d.id = job_id) and exists (
+  -- A lookup in history reads every partition, so this omits those that it can.
+  return exists (
     with recursive lineage (id) as (
       select job_id
       union
@@ -25,7 +26,12 @@ begin
       ) l
     )
     select
-    from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
-    where d.restore_data ? 'resubmitted');
+    from lineage a, lateral (
+      select x.restore_data from done_job x
+      where x.id = a.id and not exists (select from job j where j.id = a.id)
+      limit 1
+    ) d
+    where d.restore_data ? 'resubmitted'
+  ) and exists (select from done_job d where d.id = job_id);
 end
 $$;

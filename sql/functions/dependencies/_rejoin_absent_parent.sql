@@ -24,7 +24,8 @@ begin
   end if;
   update link l
   set outcome = null, error = null
-  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  -- For IS TRUE, see _restore_links.
+  where l.on_id = any (ids) and l.on_id > 0 and (l.job_id = parent_id) is true;
   if not found then
     return false;
   end if;

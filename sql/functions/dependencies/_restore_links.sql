@@ -49,8 +49,9 @@ begin
     order by j.parent_id
   loop
     continue when _rejoin_absent_parent(children, parent);
+    -- IS TRUE prevents a scan of link_of, which would read the links of all the parent's children.
     delete from link l
-    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    where l.on_id = any (children) and l.on_id > 0 and (l.job_id = parent) is true;
     perform _attach_children(children, parent);
   end loop;
   perform _flag_linked(ids);

@@ -28,7 +28,11 @@ declare
       )
       select w.id
       from (select x.id from waiting x limit 100) w,
-        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
+        lateral (
+          select x.restore_data from done_job x
+          where x.id = w.id and not exists (select from job j where j.id = w.id)
+          offset 0
+        ) d
       where d.restore_data ?& '{resubmitted,cause}'
       limit 1
     ) superseded

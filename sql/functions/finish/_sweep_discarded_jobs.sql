@@ -15,17 +15,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  entries tid[];
-  ids bigint[];
+  ids constant bigint[] := array(
+    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
   side record;
   locked tid[];
   skipped bigint[] := '{}'::bigint[];
 begin
-  select array_agg(x.ctid), array_agg(x.job_id) into entries, ids
-  from (
-    select d.ctid, d.job_id from discarded_job d order by d.job_id limit n for update skip locked
-  ) x;
-  if entries is null then
+  if cardinality(ids) = 0 then
     return false;
   end if;
   for side in
@@ -42,7 +38,7 @@ begin
       select u.id from unnest(side.addresses, side.job_ids) u (address, id)
       where u.address not in (select unnest(locked)));
   end loop;
-  delete from discarded_job d where d.ctid = any (entries) and d.job_id <> all (skipped);
-  return found and cardinality(entries) = n;
+  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
+  return found and cardinality(ids) = n;
 end
 $$;

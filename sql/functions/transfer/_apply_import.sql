@@ -52,10 +52,7 @@ begin
     _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
-    -- Before release 0014, only the error showed a death at max_crashes.
-    case when r.reason = 'max attempts exceeded' and starts_with(r.error, 'max_crashes reached: ')
-      then 'max crashes reached' else r.reason end,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)

@@ -150,6 +150,32 @@ def test_a_replica_receives_the_definitions_of_schedules_from_its_publisher(publ
             assert scalar(here, query) == scalar(there, query) is not None
 
 
+def test_an_upgraded_replica_follows_the_sweeps_of_0013(publisher):
+    server, bindir = publisher
+    with (
+        server.database() as old,
+        server.database() as new,
+        server.admin(old) as there,
+        server.admin(new) as here,
+    ):
+        _install.migrate(server.dsn(old, server.owner), to="0013")
+        copy_schema(bindir, server.dsn(old), server.dsn(new))
+        subscribe(there, here, server.dsn(old), via_root=False)
+        try:
+            _install.migrate(server.dsn(new, server.owner))
+            there.execute("""
+                set search_path = pgq_sql;
+                select create_queue('q', keep_done => '1 day');
+                select cancel(job_id) from enqueue('q', options => '{"external_id": "a"}');
+                select discard_done(1)""")
+            for expected in 1, 0:
+                catch_up(there, here)
+                assert scalar(here, "select count(*) from pgq_sql.discarded_job") == expected
+                there.execute("select sweep()")
+        finally:
+            here.execute("drop subscription moving")
+
+
 @pytest.mark.parametrize("takes_over", [False, True])
 def test_a_replica_keeps_the_history_of_0001_until_it_is_moved(publisher, takes_over):
     server, bindir = publisher

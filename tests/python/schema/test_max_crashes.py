@@ -9,6 +9,7 @@ from starlette.testclient import TestClient
 
 from pgq_sql import UNLIMITED, AbandonLease, Client, CrashingJob, JobFailed, Worker
 from pgq_sql._db._server_warnings import _log_once
+from pgq_sql._schema import _install
 from pgq_sql.metrics import QueueMetrics
 from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
@@ -127,23 +128,27 @@ def test_a_dead_letter_has_the_reason_and_the_death_is_counted(client, conn, job
     assert column(conn, "select job_id from pgq_sql.redrive_queue('letters')") == [job_id]
 
 
-def test_migrations_and_imports_convert_the_reason(client, conn, job_id, server, template):
-    def assert_import_has_the_reason():
-        lines = column(conn, "select * from pgq_sql.export_jobs()")
-        with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
-            target.import_jobs(lines)
-            assert [job.reason for job in target.list_jobs()] == [CRASHED, EXHAUSTED]
-
-    reasons = "select reason from pgq_sql.dead_jobs order by job_id"
+def test_an_import_keeps_the_reason_and_a_downgrade_converts_it(
+    client, conn, job_id, server, template
+):
     client.alter_queue("q", max_crashes=4)
     crash(client, job_id, times=4)
-    crash(client, client.enqueue("q", max_attempts=1).job_id, times=1)
-    assert_import_has_the_reason()
+    lines = column(conn, "select * from pgq_sql.export_jobs()")
+    with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
+        target.import_jobs(lines)
+        assert [job.reason for job in target.list_jobs()] == [CRASHED]
     migrate(conn, "0013")
-    assert column(conn, reasons) == [EXHAUSTED, EXHAUSTED]
-    assert_import_has_the_reason()
-    migrate(conn)
-    assert column(conn, reasons) == [CRASHED, EXHAUSTED]
+    assert column(conn, "select reason from pgq_sql.dead_jobs") == [EXHAUSTED]
+
+
+def test_the_upgrade_does_not_scan_dead_jobs(client, conn, job_id):
+    client.dead_letter_job(job_id)
+    migrate(conn, "0013")
+    scans = "select pg_stat_get_xact_numscans('pgq_sql.dead_job'::regclass)"
+    with conn.transaction():
+        before = column(conn, scans)
+        _install.apply(_install.runner(conn), "pgq_sql", lambda _: "0014")
+        assert column(conn, scans) == before
 
 
 def test_attempts_that_are_added_after_a_death_are_no_crash_limit(client):

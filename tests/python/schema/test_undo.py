@@ -5,6 +5,8 @@ from datetime import timedelta
 import psycopg
 import pytest
 
+from support.schema.cost import buffers
+
 DAY = timedelta(days=1)
 
 
@@ -152,6 +154,17 @@ def test_maintenance_restores_the_rest_of_a_large_tree(client, sql):
         client.sweep()
     assert sql("select count(*) from jobs") == 1051
     assert state(client, 1) == "waiting"
+
+
+def test_the_cost_of_a_restored_child_does_not_depend_on_its_siblings(client, conn):
+    def cost_per_child(n):
+        root = client.enqueue("q").job_id
+        client.enqueue_many("q", [{}] * n, parent_id=root)
+        client.cancel_tree(root)
+        return buffers(conn, f"select pgq_sql.restore_job({root})") / n
+
+    _, few, many = map(cost_per_child, (10, 50, 400))
+    assert many < 1.3 * few
 
 
 def test_an_imported_job_does_not_run_without_a_dependency_that_was_not_exported(client, sql):
