@@ -33671,14 +33671,15 @@ as $$
 declare
   -- A UUID, a hexadecimal word, a word with two runs of digits, or a number.
   id constant text := '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
-    '|\m(?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)\M'
+    '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*';
   -- The text before a status code. A number before a plural, as in "returned 500 rows", is a count.
   -- The match includes such a count, because a lookahead would double the cost of this function.
-  label constant text := '(?:\m(?:http|smtp)[a-z]*(?:/[0-9.]+)?|status|\mcode["''=]'
-    '|(?:status|error|exit|response|return)[ _]?code|\merror(?: occurred)?[ =(]'
+  label constant text := '(?:[[:<:]](?:http|smtp)[a-z]*(?:/[0-9.]+)?|status|[[:<:]]code["''=]'
+    '|(?:status|error|exit|response|return)[ _]?code|[[:<:]]error(?: occurred)?[ =(]'
     '|(?:api|client|response|server|status)(?:error|exception)'
-    '|\m(?:returned|responded|replied|(?:failed|responded) with) (?:[0-9]+ [a-z]{3,}s\M)?)'
+    '|[[:<:]](?:returned|responded|replied|(?:failed|responded) with) '
+    '(?:[0-9]+ [a-z]{3,}s[[:>:]])?)'
     '[ :=#("''[]*';
   message text collate "C" := _error_message(error);
   folded constant text collate "C" := lower(message);
@@ -33691,29 +33692,30 @@ begin
   -- A random id can lack digits, so only the text before it shows that it is one. Each test
   -- spares most messages a replacement that costs much more.
   if strpos(message, 'req_') > 0 then
-    message := regexp_replace(message, '\mreq_[[:alnum:]]{10,}', 'req_#', 'g');
+    message := regexp_replace(message, '[[:<:]]req_[[:alnum:]]{10,}', 'req_#', 'g');
   end if;
   if folded like any ('{%request%id%,%trace%id%,%correlation%id%}') then
     message := regexp_replace(message,
-      '((?:request|trace|correlation)[ _-]?id[ :=("'']+)[[:alnum:]+/=-]{10,}', '\1#', 'gi');
+      '((?:request|trace|correlation)[ _-]?id[ :=("'']+)[[:alnum:]+/=-]{10,}', E'\\1#', 'gi');
   end if;
   -- After a weaker sign of an id, a word stays if it has the form of a name, such as UserProfile2.
-  if folded like any ('{%\\_%,%request %,%id%}')
+  if (strpos(folded, '_') > 0 or folded like any ('{%request %,%id%}'))
     and message ~ '(?:_|[Rr]equest |[Ii][Dd][ :=]+)[[:alnum:]]{12}'
   then
     message := regexp_replace(message,
-      '([a-z]_|\m(?:[Rr]equest |[Ii][Dd][ :=]+))'
-        '(?!(?:[A-Z]+|[A-Z]{0,5}[a-z]{2,}(?:[A-Z][a-z]{2,}|Id)*)[0-9]*(?:_|\M))[[:alnum:]]{12,}',
-      '\1#', 'g');
+      '([a-z]_|[[:<:]](?:[Rr]equest |[Ii][Dd][ :=]+))'
+        '(?!(?:[A-Z]+|[A-Z]{0,5}[a-z]{2,}(?:[A-Z][a-z]{2,}|Id)*)[0-9]*(?:_|[[:>:]]))'
+        '[[:alnum:]]{12,}',
+      E'\\1#', 'g');
   end if;
   -- A message has no newline, so that can mark the place of a code, and afterwards of <1 id>.
   if by_status then
-    message := regexp_replace(message, label, '\&' || chr(10), 'gi');
+    message := regexp_replace(message, label, E'\\&' || chr(10), 'gi');
   end if;
   if strpos(message, chr(10)) > 0 then
     message := regexp_replace(message,
-      '(\n[0-9]{1,3}\M)|(\n)[0-9]+(?:[.,][0-9]+)+|' || id, '\1\2#', 'g');
-    message := regexp_replace(message, '\n([0-9]+)#|(\n)#|\n', '\1\2', 'g');
+      E'(\\n[0-9]{1,3}[[:>:]])|(\\n)[0-9]+(?:[.,][0-9]+)+|' || id, E'\\1\\2#', 'g');
+    message := regexp_replace(message, E'\\n([0-9]+)#|(\\n)#|\\n', E'\\1\\2', 'g');
   else
     message := regexp_replace(message, id, '#', 'g');
   end if;
@@ -47924,8 +47926,8 @@ Returns a row for each limit or pause for which jobs of a queue are waiting.
 one row for its groups.
 
 Unlike `explain_job`, it also returns a limit that has room at this moment but sets the pace: a rate
-of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached while
-a consumer is free.
+of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached
+while a consumer is free.
 
 Example:
   select queue, detail from pgq_sql.backlog_limits() where reason = 'rate limit';

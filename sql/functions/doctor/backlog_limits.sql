@@ -32,8 +32,8 @@ Returns a row for each limit or pause for which jobs of a queue are waiting.
 one row for its groups.
 
 Unlike `explain_job`, it also returns a limit that has room at this moment but sets the pace: a rate
-of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached while
-a consumer is free.
+of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached
+while a consumer is free.
 
 Example:
   select queue, detail from pgq_sql.backlog_limits() where reason = 'rate limit';
