@@ -8,7 +8,7 @@ from support.postgres.servers import ROOT
 # A finding follows its severity. Either can be a CASE expression.
 SEVERITY = r"""['"](?:error|warning|info)['"](?: end)?,\s+"""
 NAME = r"""['"]([^'"]+)['"]"""
-AFTER_SEVERITY = re.compile(rf"{SEVERITY}(?:{NAME}|case when [^']+ then {NAME} else {NAME} end)")
+AFTER_SEVERITY = re.compile(rf"{SEVERITY}(?:{NAME}|case .+? then {NAME} else {NAME} end)")
 
 
 def reported():
