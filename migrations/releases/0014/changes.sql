@@ -1549,7 +1549,7 @@ begin
     update job j set turn = _turn_queued(), waits_for = held.branch
     where j.id = job_id and _is_parked(j.turn) and held.branch is not null;
     return format('job %s: %s', job_id, case when held.waits_for is null
-      then 'a release before 0014 cancelled it, and did not keep its children and dependencies'
+      then 'it was suspended before, or a release before 0014 cancelled it and kept no links'
       else split_part(_failure_of(held.id, held.waits_for), e'\n', 1) end);
   end loop;
   return null;
@@ -3507,7 +3507,7 @@ begin
           when exists (select from _stored_job(failed_id, _now())) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
-            then 'this job is held until it is resumed or that job is redriven'
+            then 'this job is held until it is resumed or that job is redriven or restored'
           else 'this job is held until it is resumed'
         end,
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
@@ -4855,6 +4855,34 @@ begin
 end
 $$;
 
+create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
+returns setof done_job
+language sql
+stable
+as $$
+  select
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
+    case when e.attempt > 1 and e.lease_until is not null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then _own_run_at(e)
+      else coalesce(e.resume_at, e.run_at) end,
+    e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
+    e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
+    e.last_error, done_at, done_at + e.keep_done,
+    case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
+      'lease_end', e.lease_until,
+      'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
+      'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
+      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
+      'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
+      'suspended', nullif(
+        e.run_at = 'infinity' and _is_parked(e.turn) is not true and e.waits_for is null, false),
+      'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
+      when e.visibility_timeout is null then jsonb_build_object('lease_end', e.lease_until)
+      else jsonb_build_object(
+        'lease_end', e.lease_until, 'visibility_timeout', e.visibility_timeout)
+    end
+$$;
+
 create or replace function _hold_group(target queue, key text, n integer)
 returns boolean
 language plpgsql
@@ -5424,7 +5452,11 @@ begin
      where l.job_id = ended.id and l.error = _with_parent_mark()
      order by l.job_id, -l.on_id limit 1),
     _failed_dependency(restored.id, restored.on_dead));
-  suspended := restored.waits_for is not null
+  -- A job that was suspended must wait for resume, so no returning job may release it.
+  if ended.restore_data ? 'suspended' then
+    restored.waits_for := null;
+  end if;
+  suspended := restored.waits_for is not null or (ended.restore_data ? 'suspended') is true
     or not has_links and ended.restore_data ? 'had_prerequisites';
   if ended.restore_data ? 'cause' then
     restored.last_error := _last_attempt_error(ended.id);
@@ -6952,9 +6984,11 @@ begin
   if strpos(message, 'req_') > 0 then
     message := regexp_replace(message, '[[:<:]]req_[[:alnum:]]{10,}', 'req_#', 'g');
   end if;
-  if folded like any ('{%request%id%,%trace%id%,%correlation%id%}') then
+  if folded like any ('{%request%id%,%trace%id%,%correlation%id%,%host%id%,%x-%id%}') then
     message := regexp_replace(message,
-      '((?:request|trace|correlation)[ _-]?id[ :=("'']+)[[:alnum:]+/=-]{10,}', E'\\1#', 'gi');
+      '((?:request|trace|correlation|host|[[:<:]]x-[a-z-]+)[ _-]?id[ :=("'']+)'
+        '[[:alnum:]+/=_:-]{9,}[[:alnum:]+/=_-]',
+      E'\\1#', 'gi');
   end if;
   -- After a weaker sign of an id, a word stays if it has the form of a name, such as UserProfile2.
   if (strpos(folded, '_') > 0 or folded like any ('{%request %,%id%}'))
@@ -15552,9 +15586,16 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  if _restore_cancelled_job(ended) = 'duplicate' then
-    return 'duplicate';
-  end if;
+  begin
+    if _restore_cancelled_job(ended) = 'duplicate' then
+      return 'duplicate';
+    end if;
+  exception when sqlstate 'JQ003' then
+    -- The original error is worded for an enqueue.
+    raise exception 'cannot restore a job whose parent has ended'
+      using errcode = 'JQ003', detail = format('job %s', job_id),
+        hint = format('If job %s was cancelled, restore it instead.', ended.parent_id);
+  end;
   perform _restore_dependents(array[job_id]);
   return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end
@@ -15575,6 +15616,7 @@ says why:
 
 * A descendant cannot return, or a prerequisite has failed and `on_dead` is not `run`. The job
   continues when that job is restored or redriven. After `resume`, a job runs without it.
+* The job was suspended when it was cancelled. A descendant also keeps its suspension.
 * A release before 0014 cancelled the job and kept no links. Restore its children, and `resume` it
   when its dependencies are done.
 

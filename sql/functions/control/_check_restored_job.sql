@@ -43,7 +43,7 @@ begin
     update job j set turn = _turn_queued(), waits_for = held.branch
     where j.id = job_id and _is_parked(j.turn) and held.branch is not null;
     return format('job %s: %s', job_id, case when held.waits_for is null
-      then 'a release before 0014 cancelled it, and did not keep its children and dependencies'
+      then 'it was suspended before, or a release before 0014 cancelled it and kept no links'
       else split_part(_failure_of(held.id, held.waits_for), e'\n', 1) end);
   end loop;
   return null;

@@ -24,9 +24,16 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  if _restore_cancelled_job(ended) = 'duplicate' then
-    return 'duplicate';
-  end if;
+  begin
+    if _restore_cancelled_job(ended) = 'duplicate' then
+      return 'duplicate';
+    end if;
+  exception when sqlstate 'JQ003' then
+    -- The original error is worded for an enqueue.
+    raise exception 'cannot restore a job whose parent has ended'
+      using errcode = 'JQ003', detail = format('job %s', job_id),
+        hint = format('If job %s was cancelled, restore it instead.', ended.parent_id);
+  end;
   perform _restore_dependents(array[job_id]);
   return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end
@@ -47,6 +54,7 @@ says why:
 
 * A descendant cannot return, or a prerequisite has failed and `on_dead` is not `run`. The job
   continues when that job is restored or redriven. After `resume`, a job runs without it.
+* The job was suspended when it was cancelled. A descendant also keeps its suspension.
 * A release before 0014 cancelled the job and kept no links. Restore its children, and `resume` it
   when its dependencies are done.
 

@@ -58,7 +58,7 @@ begin
           when exists (select from _stored_job(failed_id, _now())) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
-            then 'this job is held until it is resumed or that job is redriven'
+            then 'this job is held until it is resumed or that job is redriven or restored'
           else 'this job is held until it is resumed'
         end,
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),

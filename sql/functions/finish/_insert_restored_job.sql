@@ -42,7 +42,11 @@ begin
      where l.job_id = ended.id and l.error = _with_parent_mark()
      order by l.job_id, -l.on_id limit 1),
     _failed_dependency(restored.id, restored.on_dead));
-  suspended := restored.waits_for is not null
+  -- A job that was suspended must wait for resume, so no returning job may release it.
+  if ended.restore_data ? 'suspended' then
+    restored.waits_for := null;
+  end if;
+  suspended := restored.waits_for is not null or (ended.restore_data ? 'suspended') is true
     or not has_links and ended.restore_data ? 'had_prerequisites';
   if ended.restore_data ? 'cause' then
     restored.last_error := _last_attempt_error(ended.id);

@@ -24,6 +24,8 @@ as $$
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
       'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
+      'suspended', nullif(
+        e.run_at = 'infinity' and _is_parked(e.turn) is not true and e.waits_for is null, false),
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
       when e.visibility_timeout is null then jsonb_build_object('lease_end', e.lease_until)
       else jsonb_build_object(

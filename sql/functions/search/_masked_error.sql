@@ -37,9 +37,11 @@ begin
   if strpos(message, 'req_') > 0 then
     message := regexp_replace(message, '[[:<:]]req_[[:alnum:]]{10,}', 'req_#', 'g');
   end if;
-  if folded like any ('{%request%id%,%trace%id%,%correlation%id%}') then
+  if folded like any ('{%request%id%,%trace%id%,%correlation%id%,%host%id%,%x-%id%}') then
     message := regexp_replace(message,
-      '((?:request|trace|correlation)[ _-]?id[ :=("'']+)[[:alnum:]+/=-]{10,}', E'\\1#', 'gi');
+      '((?:request|trace|correlation|host|[[:<:]]x-[a-z-]+)[ _-]?id[ :=("'']+)'
+        '[[:alnum:]+/=_:-]{9,}[[:alnum:]+/=_-]',
+      E'\\1#', 'gi');
   end if;
   -- After a weaker sign of an id, a word stays if it has the form of a name, such as UserProfile2.
   if (strpos(folded, '_') > 0 or folded like any ('{%request %,%id%}'))

@@ -239,3 +239,35 @@ def test_an_older_dependent_yields_its_key_unless_it_was_replaced(client, option
     client.redrive([3])
     loser, winner = (2, 4) if options is None else (4, 2)
     assert (state(client, loser), state(client, winner)) == ("cancelled", "waiting")
+
+
+@pytest.mark.parametrize(("suspended", "before", "after"), [(1, [2, 3], [1]), (2, [3], [2, 1])])
+def test_a_restore_keeps_a_suspension(client, sql, suspended, before, after):
+    client.enqueue("q")
+    for _ in range(2):
+        client.enqueue("q", parent_id=1)
+    client.suspend(suspended)
+    client.cancel(1, cascade=True)
+    assert sql("select restore_job(1)") == ("suspended" if suspended == 1 else "restored")
+    assert run_all(client) == before
+    assert state(client, suspended) == "suspended"
+    client.resume(suspended)
+    assert run_all(client) == after
+
+
+def test_a_parent_that_is_resumed_after_its_restore_waits_for_its_children(client):
+    client.enqueue("q")
+    client.enqueue("q", parent_id=1, delay=DAY)
+    client.suspend(1)
+    client.cancel(1, cascade=True)
+    client.restore_job(1)
+    client.resume(1)
+    assert run_all(client) == []
+
+
+def test_restoring_a_child_names_its_cancelled_parent(client, sql):
+    client.enqueue("q")
+    client.enqueue("q", parent_id=1)
+    client.cancel(1, cascade=True)
+    with pytest.raises(psycopg.Error, match="If job 1 was cancelled, restore it instead"):
+        sql("select restore_job(2)")

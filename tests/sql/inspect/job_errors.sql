@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(61);
+select plan(65);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -119,6 +119,10 @@ from (values
   ('KeyError: 404 in zip code 123', 'KeyError: # in zip code #'),
   ('HTTP 503 (request req_abcdefghijklmn)', 'HTTP 503 (request req_#)'),
   ('x-amz-request-id: QWERTYuiop/asdf+gh=', 'x-amz-request-id: #'),
+  ('request ID C4A2:3F1B:ABCDEFA:1B2: failed', 'request ID #: failed'),
+  ('timeout, request id V_StGXR-Z_jdHiB-myT', 'timeout, request id #'),
+  ('x-amzn-apigw-id: aBcD+eFgH/iJkLm=', 'x-amzn-apigw-id: #'),
+  ('HostId: QWERTYuiop/asdf+gh=', 'HostId: #'),
   ('request id missing', 'request id missing'),
   ('no customer cus_NffrFeUfNVxHib', 'no customer cus_#'),
   ('no user_notifications or fk_OrdersCustomerId', 'no user_notifications or fk_OrdersCustomerId'),

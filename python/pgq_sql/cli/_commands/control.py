@@ -18,6 +18,7 @@ from .._operations.changes import (
     change_matching,
     note_waiting_jobs,
 )
+from .._output.messages import print_note
 from .._output.tables import Table
 
 JobIds = Annotated[list[int], id_argument("Job ids.")]
@@ -131,6 +132,8 @@ def _change(
     results = call_for_each(ctx.client, action, job_ids, **options)
     if action == "promote":
         note_waiting_jobs(ctx.client, [one for one in results if results[one] == "promoted"])
+    if "has children" in results.values():
+        print_note("To cancel a job with its unfinished children, pass --cascade.")
     return _outcomes(results, ACTION_OUTCOMES[action], *NO_CHANGE_NEEDED.get(action, ()))
 
 
