@@ -12129,9 +12129,15 @@ begin
   union all
   select s.tableoid, s.ctid, s.job_id from failure_hook s where s.job_id = any (ids)
   union all
-  select s.tableoid, s.ctid, s.job_id from follow_up s where s.job_id = any (ids)
-  union all
-  select s.tableoid, s.ctid, s.letter_id from follow_up s where s.letter_id = any (ids)
+  select f.tableoid, f.ctid, f.id
+  from (
+    select s.tableoid, s.ctid, s.job_id as id, s.died_at from follow_up s where s.job_id = any (ids)
+    union all
+    select s.tableoid, s.ctid, s.letter_id, s.died_at from follow_up s where s.letter_id = any (ids)
+    offset 0
+  ) f
+  -- Its first check is a day after the death, and until then doctor needs the row.
+  where f.died_at <= _now() - interval '24 hours'
   union all
   select s.tableoid, s.ctid, x.job_id
   from job_external_id x
@@ -39405,16 +39411,20 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  begin
-    if _restore_cancelled_job(ended) = 'duplicate' then
-      return 'duplicate';
-    end if;
-  exception when sqlstate 'JQ003' then
-    -- The original error is worded for an enqueue.
-    raise exception 'cannot restore a job whose parent has ended'
+  -- The error that this saves is worded for an enqueue.
+  if ended.parent_id is not null and not _is_superseded(job_id) and exists (
+    select from done_job d
+    where d.id = ended.parent_id and d.keep_until > _now() and d.outcome = 'cancelled'
+      and not d.restore_data ? 'cause')
+  then
+    raise exception 'cannot restore a job whose parent is cancelled'
       using errcode = 'JQ003', detail = format('job %s', job_id),
-        hint = format('If job %s was cancelled, restore it instead.', ended.parent_id);
-  end;
+        hint = format('Restore job %s first. The jobs that were cancelled with it return too.',
+          ended.parent_id);
+  end if;
+  if _restore_cancelled_job(ended) = 'duplicate' then
+    return 'duplicate';
+  end if;
   perform _restore_dependents(array[job_id]);
   return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end
@@ -46901,7 +46911,8 @@ begin
   end if;
 
   -- 2. Find the last success. One that precedes all these failures and latest_start has no effect.
-  for ago in 0..ceil(extract(epoch from clock - least(failing.since, latest_start)) / 60) loop
+  for ago in 0..ceil(date_part('epoch', clock - least(failing.since, latest_start)) / 60)::integer
+  loop
     -- Release 0013 recorded only the minute.
     select max(coalesce(m.completed_at, m.minute + interval '1 minute')) into success_at
     from queue_minute m

@@ -24,16 +24,20 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  begin
-    if _restore_cancelled_job(ended) = 'duplicate' then
-      return 'duplicate';
-    end if;
-  exception when sqlstate 'JQ003' then
-    -- The original error is worded for an enqueue.
-    raise exception 'cannot restore a job whose parent has ended'
+  -- The error that this saves is worded for an enqueue.
+  if ended.parent_id is not null and not _is_superseded(job_id) and exists (
+    select from done_job d
+    where d.id = ended.parent_id and d.keep_until > _now() and d.outcome = 'cancelled'
+      and not d.restore_data ? 'cause')
+  then
+    raise exception 'cannot restore a job whose parent is cancelled'
       using errcode = 'JQ003', detail = format('job %s', job_id),
-        hint = format('If job %s was cancelled, restore it instead.', ended.parent_id);
-  end;
+        hint = format('Restore job %s first. The jobs that were cancelled with it return too.',
+          ended.parent_id);
+  end if;
+  if _restore_cancelled_job(ended) = 'duplicate' then
+    return 'duplicate';
+  end if;
   perform _restore_dependents(array[job_id]);
   return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end

@@ -72,7 +72,8 @@ begin
   end if;
 
   -- 2. Find the last success. One that precedes all these failures and latest_start has no effect.
-  for ago in 0..ceil(extract(epoch from clock - least(failing.since, latest_start)) / 60) loop
+  for ago in 0..ceil(date_part('epoch', clock - least(failing.since, latest_start)) / 60)::integer
+  loop
     -- Release 0013 recorded only the minute.
     select max(coalesce(m.completed_at, m.minute + interval '1 minute')) into success_at
     from queue_minute m

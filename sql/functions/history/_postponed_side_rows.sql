@@ -32,9 +32,15 @@ begin
   union all
   select s.tableoid, s.ctid, s.job_id from failure_hook s where s.job_id = any (ids)
   union all
-  select s.tableoid, s.ctid, s.job_id from follow_up s where s.job_id = any (ids)
-  union all
-  select s.tableoid, s.ctid, s.letter_id from follow_up s where s.letter_id = any (ids)
+  select f.tableoid, f.ctid, f.id
+  from (
+    select s.tableoid, s.ctid, s.job_id as id, s.died_at from follow_up s where s.job_id = any (ids)
+    union all
+    select s.tableoid, s.ctid, s.letter_id, s.died_at from follow_up s where s.letter_id = any (ids)
+    offset 0
+  ) f
+  -- Its first check is a day after the death, and until then doctor needs the row.
+  where f.died_at <= _now() - interval '24 hours'
   union all
   select s.tableoid, s.ctid, x.job_id
   from job_external_id x

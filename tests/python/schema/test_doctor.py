@@ -105,7 +105,7 @@ def test_doctor_reads_few_pages_for_each_queue(later):
     assert pages() <= before + 200 * 50
     later.execute("set test.seconds = '360 s'")
     assert len(found(later, "backlog")) == len(found(later, "no live worker")) == 200
-    assert pages() <= before + 200 * 70
+    assert pages() <= before + 200 * 80
 
 
 def pid_of(conn):

@@ -269,5 +269,5 @@ def test_restoring_a_child_names_its_cancelled_parent(client, sql):
     client.enqueue("q")
     client.enqueue("q", parent_id=1)
     client.cancel(1, cascade=True)
-    with pytest.raises(psycopg.Error, match="If job 1 was cancelled, restore it instead"):
+    with pytest.raises(psycopg.Error, match="Restore job 1 first"):
         sql("select restore_job(2)")
