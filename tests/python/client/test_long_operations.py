@@ -53,7 +53,7 @@ def test_export_runs_no_statement_while_the_reader_pauses(client, conn):
 def test_migration_keeps_only_the_idle_timeout(limited, monkeypatch):
     seen = []
 
-    def apply(run, *_):
+    def apply(run, *_, **__):
         seen.extend(run(LIMITED).fetchall())
         return _install.Change("base", "base")
 
@@ -66,7 +66,7 @@ def test_migration_composes_its_script_without_the_idle_timeout(limited, monkeyp
     show = "show idle_in_transaction_session_timeout"
     seen = []
 
-    def changes(*_):
+    def changes(*_, **__):
         seen.append(conn.execute(show).fetchone())
         yield from ()
 

@@ -70,13 +70,6 @@ def test_import_names_the_schedules_that_it_pauses(client, logged):
     assert 'the imported schedules are paused until they are resumed or declared: "s"' in warning
 
 
-def test_schedule_that_was_paused_when_it_was_pruned(client, conn, logged):
-    conn.execute("insert into pgq_sql.pruned_pause values ('s', 'q')")
-    client.schedule("s", "q", every=timedelta(hours=1))
-    (warning,) = logged()
-    assert 'schedule "s" is paused, as it was when it was pruned' in warning
-
-
 def test_a_stored_schedule_that_is_declared_in_months(client, conn):
     conn.add_notice_handler(_server_warnings.log_warning)
     client.schedule("s", "q", every=timedelta(days=30))

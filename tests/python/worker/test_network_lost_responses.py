@@ -112,7 +112,7 @@ class TestTransaction:
     def test_commit_response_lost(self, client, conn, proxy, kind):
         """The job has one effect and does not run again."""
         client.enqueue_many("q", list(range(3)))
-        trap = proxy.trap("COMMIT", executed=True, times=3)
+        trap = proxy.trap("COMMIT; RESET", executed=True, times=3)
         work = Work(transaction=True)
         with running_worker(kind, proxy.dsn, work) as worker:
             for _ in range(3):
@@ -124,7 +124,9 @@ class TestTransaction:
         assert sorted(effects(conn).values()) == [1, 1, 1]
 
     @both
-    @pytest.mark.parametrize("text", ["require_lease", "insert into effects", ".ack(", "COMMIT"])
+    @pytest.mark.parametrize(
+        "text", ["require_lease", "insert into effects", ".ack(", "COMMIT; RESET"]
+    )
     def test_connection_lost_before_commit(self, client, conn, proxy, kind, text):
         """The effect and the ack are rolled back, and the job runs again."""
         client.enqueue_many("q", list(range(3)))

@@ -214,13 +214,13 @@ class TestTransaction:
             pytest.param("require_lease", False, marks=pytest.mark.slow),
             ("insert into effects", False),
             pytest.param(".ack(", True, marks=pytest.mark.slow),
-            pytest.param("COMMIT", False, marks=pytest.mark.slow),
-            ("COMMIT", True),
+            pytest.param("COMMIT; RESET", False, marks=pytest.mark.slow),
+            ("COMMIT; RESET", True),
         ],
     )
     def test_handler_timeout(self, client, conn, proxy, kind, text, executed):
         """After the timeout the job runs again, unless its transaction had committed."""
-        done = text == "COMMIT" and executed
+        done = text == "COMMIT; RESET" and executed
         client.enqueue("q")
         trap = proxy.trap(text, executed=executed, then="blackhole")
         work = Work(transaction=True)
@@ -238,7 +238,7 @@ class TestTransaction:
         [
             pytest.param("require_lease", marks=pytest.mark.slow),
             pytest.param(".ack(", marks=pytest.mark.slow),
-            "COMMIT",
+            "COMMIT; RESET",
         ],
     )
     def test_call_timeout(self, client, proxy, kind, text):
