@@ -33687,10 +33687,10 @@ declare
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*';
   -- The text before a status code. A number before a plural, as in "returned 500 rows", is a count.
   -- The match includes such a count, because a lookahead would double the cost of this function.
-  label constant text := '(?:[[:<:]](?:http|smtp)[a-z]*(?:/[0-9.]+)?|status|[[:<:]]code["''=]'
-    '|(?:status|error|exit|response|return)[ _]?code|[[:<:]]error(?: occurred)?[ =(]'
-    '|(?:api|client|response|server|status)(?:error|exception)'
-    '|[[:<:]](?:returned|responded|replied|(?:failed|responded) with) '
+  label constant text := '(?:[[:<:]](http|smtp)[a-z]*(?:/[0-9.]+)?|status|[[:<:]]code["''=]'
+    '|(status|error|exit|response|return)[ _]?code|[[:<:]]error(?: occurred)?[ =(]'
+    '|(api|client|response|server|status)(error|exception)'
+    '|[[:<:]](returned|responded|replied|(failed|responded) with) '
     '(?:[0-9]+ [a-z]{3,}s[[:>:]])?)'
     '[ :=#("''[]*';
   message text collate "C" := _error_message(error);
@@ -33708,17 +33708,17 @@ begin
   end if;
   if folded like any ('{%request%id%,%trace%id%,%correlation%id%,%host%id%,%x-%id%}') then
     message := regexp_replace(message,
-      '((?:request|trace|correlation|host|[[:<:]]x-[a-z-]+)[ _-]?id[ :=("'']+)'
+      '((request|trace|correlation|host|[[:<:]]x-[a-z-]+)[ _-]?id[ :=("'']+)'
         '[[:alnum:]+/=_:-]{9,}[[:alnum:]+/=_-]',
       E'\\1#', 'gi');
   end if;
   -- After a weaker sign of an id, a word stays if it has the form of a name, such as UserProfile2.
   if (strpos(folded, '_') > 0 or folded like any ('{%request %,%id%}'))
-    and message ~ '(?:_|[Rr]equest |[Ii][Dd][ :=]+)[[:alnum:]]{12}'
+    and message ~ '(_|[Rr]equest |[Ii][Dd][ :=]+)[[:alnum:]]{12}'
   then
     message := regexp_replace(message,
       '([a-z]_|[[:<:]](?:[Rr]equest |[Ii][Dd][ :=]+))'
-        '(?!(?:[A-Z]+|[A-Z]{0,5}[a-z]{2,}(?:[A-Z][a-z]{2,}|Id)*)[0-9]*(?:_|[[:>:]]))'
+        '(?!(?:[A-Z]+|[A-Z]{0,5}[a-z]{2,}(?:[A-Z][a-z]{2,}|Id)*)[0-9]*(_|[[:>:]]))'
         '[[:alnum:]]{12,}',
       E'\\1#', 'g');
   end if;
@@ -41446,7 +41446,9 @@ begin
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- An existing queue may have a higher group_limit. In an export of 0.13 or earlier, the jobs of a
   -- tenant may be parked behind retries, which now hold no slots.
-  perform _defer_group_unparks(q), _notify_if_idle(q.id)
+  -- With a bound, the call omits held groups, whose limits have not changed in a new queue.
+  perform _defer_group_unparks(q, case when q.id <> all (existing) then unlimited() end),
+    _notify_if_idle(q.id)
   from queue q
   where q.current and q.id = any (existing || array(
     select (select v.id from queue v where v.version = i.new_id)

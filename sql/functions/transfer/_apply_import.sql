@@ -150,7 +150,9 @@ begin
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- An existing queue may have a higher group_limit. In an export of 0.13 or earlier, the jobs of a
   -- tenant may be parked behind retries, which now hold no slots.
-  perform _defer_group_unparks(q), _notify_if_idle(q.id)
+  -- With a bound, the call omits held groups, whose limits have not changed in a new queue.
+  perform _defer_group_unparks(q, case when q.id <> all (existing) then unlimited() end),
+    _notify_if_idle(q.id)
   from queue q
   where q.current and q.id = any (existing || array(
     select (select v.id from queue v where v.version = i.new_id)

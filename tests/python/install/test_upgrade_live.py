@@ -172,23 +172,26 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
 
 @pytest.mark.parametrize("ack", ["ack(2, 1)", "ack_many('{2}', '{1}')"])
 def test_open_consumer_adds_a_child_before_and_acks_after(end: str, ack, session, conn):
-    consumer = begin(session(), "select claim('q', 'w'); select enqueue('q', parent_id => 2)")
+    consumer = begin(session(), "select enqueue('q', parent_id => 2)")
     migrate(session(), end)
     consumer.execute(f"select {ack}")
     consumer.commit()
     assert value(conn, "select state from get_job(2)") == "waiting"
 
 
-def test_open_consumer_with_failures_and_crashes_does_not_block_the_migration(end, session, conn):
+def test_the_migration_waits_for_a_consumer_with_failures_and_crashes(end, session, conn, pool):
+    """It needs an exclusive lock on dead_job, and the consumer can go on meanwhile."""
     conn.execute("select create_queue('short', max_attempts => 9, visibility_timeout => '1 ms')")
     conn.execute("select enqueue('short')")
     consumer = begin(session(), "select claim('q', 'w'), retry(2, 1, error => 'lease expired')")
     consumer.execute("select dead_letter(3, 1)")
     crash = "select claim('short', 'w'); select pg_sleep(0.01); select sweep_queue('short');"
     consumer.execute(crash * 3)
-    migrate(session(), end)
+    migration = pool.submit(migrate, migrator := session(), end)
+    wait_for_lock(conn, migrator.info.backend_pid)
     consumer.execute(crash)
     consumer.commit()
+    migration.result()
     assert value(conn, "select attempt from jobs where queue = 'short'") == 4
 
 
