@@ -86,7 +86,7 @@ class TestQueues:
         assert before < late < after
         assert samples.pop("pgq_last_dead_timestamp_seconds{queue=q}") > 0
         stalls = [samples.pop(name) for name in list(samples) if name.startswith("pgq_stall")]
-        assert stalls == [0] * 10
+        assert stalls == [0] * 12
         assert samples == {
             "pgq_up": 1,
             **{

@@ -261,7 +261,7 @@ WAYS = {
     "max_crashes": Way(
         f"{CRASH_LIMIT}; enqueue('q', max_attempts => 42); {SHORT_CRASH * 4}{CRASH}",
         "dead",
-        EXHAUSTED,
+        "max crashes reached",
         "job keeps crashing",
         "visibility_timeout",
         failures=5,

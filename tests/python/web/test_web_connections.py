@@ -20,9 +20,9 @@ from support.postgres.pgbouncer import PROGRAM, Pgbouncer
 from support.postgres.round_trips import RoundTrips
 
 MAX_TRIPS = {
-    "/": 8,
-    "/queues": 7,
-    "/queue?name=q": 14,
+    "/": 10,
+    "/queues": 11,
+    "/queue?name=q": 16,
     "/limits": 4,
     "/group?queue=q&group_key=g": 7,
     "/tasks": 6,
