@@ -169,7 +169,9 @@ class TestConfigure:
     ):
         monkeypatch.setattr(logging.getLogger("pgq_sql.migration"), "disabled", True)
         conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")
-        command.upgrade(project(database, "public", second="pgq_sql.alembic.downgrade(op, force=True)"), "head")
+        command.upgrade(
+            project(database, "public", second="pgq_sql.alembic.downgrade(op, force=True)"), "head"
+        )
         assert "deletes 1 job: 1 live" in caplog.text
 
     def test_existing_version_table_is_kept(self, project, database, conn):
