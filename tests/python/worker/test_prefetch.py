@@ -185,3 +185,23 @@ def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jo
         claimed = worker.report.claimed
         work.go.set()
     assert claimed == 5
+
+
+@pytest.mark.parametrize(
+    ("claims", "in_threads", "in_children"),
+    [
+        ([0.001, 0.001], 50, 200),
+        ([0.001] + [5] * 100, 50, 200),
+        ([0.001] + [0.125] * 200, 375, 375),
+        ([0.125, 0.125], 375, 375),
+        ([5, 5], 500, 500),
+        ([5, 5, 0.001], 50, 200),
+    ],
+)
+def test_the_prefetch_lasts_for_three_of_the_fastest_claims(claims, in_threads, in_children):
+    for has_children, expected in (False, in_threads), (True, in_children):
+        prefetch = Prefetch(1000, has_children=has_children)
+        prefetch.calls.per_second = 1000
+        for seconds in claims:
+            prefetch.note_claim(seconds)
+        assert prefetch.ahead(prefetch.calls) == expected

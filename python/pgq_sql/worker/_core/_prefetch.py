@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import math
 import time
+from collections import deque
 from dataclasses import dataclass
 
+from .._runtime._timings import TIMINGS
 from ._messages import PREFETCH_BYTES
 
 PREFETCH_SECONDS = 0.05
@@ -13,6 +15,11 @@ PREFETCH_SECONDS = 0.05
 CHILDREN_PREFETCH_SECONDS = 0.2
 """The same for a worker with child processes. It is longer because busy children slow down the
 parent's claims, and because a child's crash does not affect the jobs that the parent holds."""
+PREFETCH_CLAIMS = 3
+"""If the database is far away, the work ahead lasts for this many claims instead."""
+REMEMBERED_CLAIMS = 200
+"""The fastest of this many claims counts. Others may be slow because they are large or the server
+is busy, and a larger prefetch would then make them slower still."""
 SMOOTHING_SECONDS = 0.04
 """The time constant of the moving averages. A burst runs with small claims for about this long."""
 
@@ -36,6 +43,8 @@ class Prefetch:
     def __init__(self, limit: int, *, has_children: bool) -> None:
         self._limit = limit
         self._seconds = CHILDREN_PREFETCH_SECONDS if has_children else PREFETCH_SECONDS
+        self._claims: deque[float] = deque(maxlen=REMEMBERED_CLAIMS)
+        self._claims_seconds = 0.0
         self.calls = Rate()
         self.transactional = Rate()
         """The calls of transactional tasks."""
@@ -48,6 +57,11 @@ class Prefetch:
     def note_size(self, call_bytes: float) -> None:
         """Record the average size of the calls of a claim."""
         self._call_bytes = max(self._call_bytes, call_bytes)
+
+    def note_claim(self, seconds: float) -> None:
+        """Record the time that a claim took."""
+        self._claims.append(seconds)
+        self._claims_seconds = min(PREFETCH_CLAIMS * min(self._claims), TIMINGS.max_prefetch_wait)
 
     def pause(self, seconds: float) -> None:
         """Claim only for idle slots during the next `seconds`."""
@@ -73,4 +87,5 @@ class Prefetch:
         if not rate.per_second or self._paused_until > self._measured_at:
             return 0
         by_size = PREFETCH_BYTES / max(self._call_bytes, 1)
-        return int(min(self._limit, rate.per_second * self._seconds, by_size))
+        seconds = max(self._seconds, self._claims_seconds)
+        return int(min(self._limit, rate.per_second * seconds, by_size))
