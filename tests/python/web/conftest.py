@@ -1,5 +1,6 @@
 """A live dashboard, and a Chromium page to open it in."""
 
+import math
 import socket
 import threading
 from contextlib import ExitStack
@@ -8,8 +9,15 @@ import pytest
 import uvicorn
 
 from pgq_sql.web import create_app
+from pgq_sql.web._jobs import _order
 from support.integrations.web import checked_page, chromium
 from support.postgres.servers import wait_until
+
+
+@pytest.fixture(autouse=True)
+def no_early_pause(monkeypatch):
+    """Keeps the first page of a search from depending on the speed of the machine."""
+    monkeypatch.setattr(_order, "_FIRST_PAGE_SECONDS", math.inf)
 
 
 @pytest.fixture

@@ -181,6 +181,8 @@ def test_a_search_that_runs_out_of_time_can_be_continued(database, conn, monkeyp
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         assert list_all(timeout=0) >= 6
         assert list_all(timeout=1000) == 0
+        monkeypatch.setattr(_order, "_FIRST_PAGE_SECONDS", 0)
+        assert list_all(timeout=1000) == 1
 
 
 @pytest.mark.slow
