@@ -145,9 +145,8 @@ class Field:
 
     def _encode_as(self, form: tuple[bool, bool], value: object, valid: object) -> object:
         encoded = self.dump(value)
-        _unset.record(value, encoded, omit=form[0], may_list=form[1])
-        if self._use == "argument" and form == _FORMS[0]:  # only `decode(whole=True)` needs this
-            _unset.record_defaults(value, encoded)
+        defaults = self._use == "argument" and form == _FORMS[0]  # for `decode(whole=True)`
+        _unset.record(value, encoded, omit=form[0], may_list=form[1], defaults=defaults)
         self.require_same(valid, self.decode(as_stored(encoded)))
         return encoded
 

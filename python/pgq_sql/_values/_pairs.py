@@ -24,18 +24,22 @@ class Pair(NamedTuple):
     """The setting `extra`. As in pydantic, a class without settings has those of its model."""
 
 
-def pairs(value: Any, data: Any, in_set: bool = False, extra: str | None = None) -> Iterator[Pair]:
-    """Yield the pair for a value, and those for everything that it contains."""
+def pairs(
+    value: Any, data: Any, in_set: bool = False, extra: str | None = None, *, leaves: bool = True
+) -> Iterator[Pair]:
+    """Yield the pairs for a value and its parts. Without `leaves`, omit those of JSON scalars."""
     if isinstance(value, BaseModel):
         extra = value.model_config.get("extra")
     elif is_dataclass(value):
         extra = getattr(value, "__pydantic_config__", {}).get("extra", extra)
     if isinstance(value, RootModel):
-        yield from pairs(value.__dict__.get("root"), data, in_set, extra)
+        yield from pairs(value.__dict__.get("root"), data, in_set, extra, leaves=leaves)
         return
     yield Pair(value, data, in_set, extra)
+    in_set = in_set or isinstance(value, set | frozenset)
     for part, stored in _parts(value, data):
-        yield from pairs(part, stored, in_set or isinstance(value, set | frozenset), extra)
+        if leaves or isinstance(stored, (dict, *COLLECTIONS)):
+            yield from pairs(part, stored, in_set, extra, leaves=leaves)
 
 
 def attributes(value: Any) -> dict[str, Any]:

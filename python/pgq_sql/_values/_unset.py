@@ -17,28 +17,36 @@ from ._pairs import Pair, key_of, pairs
 KEY = "pgq_unset"
 
 
-def record(value: object, data: object, *, omit: bool, may_list: bool) -> None:
-    """Change `data`, the JSON value for `value`, so that it shows the fields that are not set."""
-    for model, stored, in_set, extra in list(models(value, data)):
-        can_list = may_list and not in_set and extra in (None, "ignore")
-        for name, field in type(model).__pydantic_fields__.items():
-            if name not in model.__pydantic_fields_set__ and (key := key_of(model, name)) in stored:
-                # A Literal field may select the class in a union.
-                omits = (omit or not can_list) and get_origin(field.annotation) is not Literal
-                if omits and _is_default(field, model.__dict__.get(name)):
-                    del stored[key]
-                elif can_list:
-                    stored.setdefault(KEY, []).append(name)
+def record(value: object, data: object, *, omit: bool, may_list: bool, defaults: bool) -> None:
+    """Change `data`, the JSON value for `value`, so that it shows the fields that are not set.
+
+    With `defaults`, also list the fields of dataclasses that have their defaults.
+    """
+    for one, stored, in_set, extra in list(_objects(value, data)):
+        ignores_list = extra in (None, "ignore")
+        if isinstance(one, BaseModel):
+            _record_unset(one, stored, omit=omit, can_list=may_list and not in_set and ignores_list)
+        elif defaults and ignores_list and is_dataclass(one):
+            _record_defaults(one, stored)
 
 
-def record_defaults(value: object, data: object) -> None:
-    """List the fields of dataclasses that have their defaults. Any may be set, so all are kept."""
-    for one, stored, _, extra in list(pairs(value, data)):
-        if is_dataclass(one) and type(stored) is dict and extra in (None, "ignore"):
-            known = {f.name: f for f in fields(one)} | getattr(one, "__pydantic_fields__", {})
-            for name, field in known.items():
-                if key_of(one, name) in stored and _is_default(field, getattr(one, name)):
-                    stored.setdefault(KEY, []).append(name)
+def _record_unset(model: BaseModel, stored: dict[str, Any], *, omit: bool, can_list: bool) -> None:
+    for name, field in type(model).__pydantic_fields__.items():
+        if name not in model.__pydantic_fields_set__ and (key := key_of(model, name)) in stored:
+            # A Literal field may select the class in a union.
+            omits = (omit or not can_list) and get_origin(field.annotation) is not Literal
+            if omits and _is_default(field, model.__dict__.get(name)):
+                del stored[key]
+            elif can_list:
+                stored.setdefault(KEY, []).append(name)
+
+
+def _record_defaults(one: Any, stored: dict[str, Any]) -> None:
+    """Any field of a dataclass may be set, so all are kept."""
+    known = {f.name: f for f in fields(one)} | getattr(one, "__pydantic_fields__", {})
+    for name, field in known.items():
+        if key_of(one, name) in stored and _is_default(field, getattr(one, name)):
+            stored.setdefault(KEY, []).append(name)
 
 
 def restore(value: object, data: object) -> None:
@@ -62,8 +70,11 @@ def without_lists(data: object) -> object:
 
 def models(value: object, data: object) -> Iterator[Pair]:
     """Yield each model in a value that is stored as a JSON object."""
-    objects = (p for p in pairs(value, data) if type(p.data) is dict)
-    return (p for p in objects if isinstance(p.value, BaseModel))
+    return (p for p in _objects(value, data) if isinstance(p.value, BaseModel))
+
+
+def _objects(value: object, data: object) -> Iterator[Pair]:
+    return (p for p in pairs(value, data, leaves=False) if type(p.data) is dict)
 
 
 def _is_default(field: Any, value: object) -> bool:
