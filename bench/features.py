@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from datetime import timedelta
 from decimal import Decimal
 from functools import partial
 from typing import Any
@@ -23,7 +24,7 @@ from pydantic import BaseModel
 
 from bench.harness.server import ROOT, Connection, Server
 from bench.report import tables
-from pgq_sql import Client
+from pgq_sql import Client, Worker
 from pgq_sql.tasks import Tasks, current_job
 
 SIZES = (10, 900, 9000)
@@ -121,6 +122,45 @@ def redrive(db: Database, jobs: int) -> Ways:
         "client": partial(db.client.redrive, queue="default"),
         "command": partial(db.pgq, "redrive", "--queue", "default", "--yes"),
     }
+
+
+def restore_tree(db: Database, jobs: int) -> Ways:
+    """Restore a cancelled parent with its children."""
+    db.fill(1)
+    db.fill(jobs, ", parent_id => 1")
+    db.client.cancel(1, cascade=True)
+    return {
+        "SQL": partial(db.sql, "select restore_job(1)"),
+        "client": partial(db.client.restore_job, 1),
+        "command": partial(db.pgq, "restore", "1"),
+    }
+
+
+def consumers(db: Database, queues: list[str]) -> Ways:
+    """Return the ways to finish the ready jobs of these queues."""
+    ack = """select ack(job_id, token) from unnest(%s::text[]) q, claim(q, 'w', 100)"""
+    handlers = dict.fromkeys(queues, lambda _job: None)
+    return {
+        "SQL": partial(until_done, lambda: db.sql(ack, queues)),
+        "worker": partial(Worker(db.client, handlers).run, until_idle=True),
+    }
+
+
+def shared_limit(db: Database, jobs: int) -> Ways:
+    """Run jobs in 100 queues that share a limit, which delays none."""
+    queues = [f"q{n}" for n in range(100)]
+    db.client.set_limit("provider", 10**9, timedelta(seconds=1))
+    for queue in queues:
+        db.client.create_queue(queue, limits=["provider"])
+    db.sql("select count(enqueue('q' || mod(i, 100))) from generate_series(1, %s::integer) i", jobs)
+    return consumers(db, queues)
+
+
+def tenants(db: Database, jobs: int) -> Ways:
+    """Run jobs of two priorities in round robin, with a tenant for each job."""
+    db.client.alter_queue("default", group_limit=3, group_order="round_robin")
+    db.fill(jobs, ", group_key => i::text, priority => mod(i, 2)")
+    return consumers(db, ["default"])
 
 
 def imports(db: Database, lines: list[str]) -> Ways:
@@ -278,6 +318,7 @@ def fan_out(db: Database, jobs: int) -> Ways:
 FEATURES = [
     *(purge_history, preview_cancel, restore, redrive, import_jobs, repeat_import, needs_task),
     *(doctor, supersede, declare_schedules, enqueue_models, enqueue_list),
+    *(restore_tree, shared_limit, tenants),
     *(plain_tasks, transactional_tasks, fan_out),
 ]
 
