@@ -12964,6 +12964,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   bound text collate "C";
   keys text[];
 begin
@@ -13031,7 +13032,7 @@ begin
   from unnest(keys) g (key)
   where case when (select * from _has_parked_jobs(target.id, g.key))
     then _free_slots(target, g.key) > 0 or n is null and (
-      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
+      select l.held_until is not null from _group_limits(target, g.key, clock) l) end;
 end
 $$;
 
@@ -19354,6 +19355,8 @@ as $$
   left join lateral (
     select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
   ) u on true
+  -- Otherwise `line` would be a subquery in the call of _places_ahead, which prevents inlining.
+  offset 0
 $$;
 
 comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
@@ -22678,6 +22681,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   parent_tree constant bigint := (
     select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
   matched record;
@@ -22715,7 +22719,7 @@ begin
       jsonb_build_array(jsonb_build_object('outcome', 'acked')
         || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
     from done_job d where d.id = job_id;
-  elsif exists (select from _stored_job(job_id, _now())) then
+  elsif exists (select from _stored_job(job_id, clock)) then
     -- The job is dead or cancelled, or is the dead letter that has taken over an external id.
     raise exception 'a child is a duplicate of a dead or cancelled job'
       using errcode = 'JQ004',
@@ -29115,6 +29119,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
 begin
   perform _check_not_null('job_id', get_step_failures.job_id);
   return query
@@ -29128,7 +29134,7 @@ begin
     f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
   from step_failure f
   where f.job_id = get_step_failures.job_id
-    and exists (select from _stored_job(get_step_failures.job_id, _now()))
+    and exists (select from _stored_job(get_step_failures.job_id, clock))
   order by f.failed_at, f.name;
 end
 $$;
@@ -30425,7 +30431,8 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  clock constant timestamptz := _now();
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
   ids bigint[];
   kept bigint[];
   last_at timestamptz;
@@ -30676,6 +30683,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   queue_position timestamptz;
   scan record;
   examined bigint;
@@ -30710,7 +30718,7 @@ begin
 
     -- 2. Purge the part of the range that lies before the queue's position.
     -- _purge_by_queue_retention reads everything after the position.
-    queue_position := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    queue_position := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
     if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
       scan.dead_until := least(scan.dead_until, queue_position);
       select count(*), max(d.dead_at) into examined, last_at
@@ -33201,13 +33209,15 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
 begin
   perform _check_not_null('job_id', get_retry_state.job_id);
   return query
   select s.retries, s.failures, s.state
   from retry_state s
   where s.job_id = get_retry_state.job_id
-    and exists (select from _stored_job(get_retry_state.job_id, _now()));
+    and exists (select from _stored_job(get_retry_state.job_id, clock));
 end
 $$;
 
@@ -39982,6 +39992,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   edge record;
   failed_id bigint;
   scanned integer := 0;
@@ -40025,7 +40036,7 @@ begin
           when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
             then 'a claim will cancel this job'
           -- Mention a redrive only if the failed job is still stored or has a dead letter.
-          when exists (select from _stored_job(failed_id, _now())) or exists (
+          when exists (select from _stored_job(failed_id, clock)) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
             then 'this job is held until it is resumed or that job is redriven or restored'
@@ -49326,12 +49337,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   slots integer;
   batch tid[];
   locked tid[];
 begin
   select l.slots, least(n, l.allowance) into slots, n
-  from _group_limits(target, group_key, _now()) l;
+  from _group_limits(target, group_key, clock) l;
   target.group_limit := slots;
   if n = 0 then
     return '{}'::tid[];
@@ -50274,9 +50286,13 @@ declare
 begin
   if limits is not null then
     place := _own_place(target.id, limits, clock);
-    select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
-    from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
-    if place.job_id is not null then
+    if place.job_id is null then
+      -- The queue is in no line, so only a pause delays it. This saves a claim the costly estimate.
+      select max(l.paused_until) into paused_until
+      from unnest(limits) n (name), _limit_state(n.name, clock) l;
+    else
+      select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
+      from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
       -- The time in the place is outdated if a limit or the line has changed since the queue's last
       -- claim. If the job now fits later, a claim must renew the place before it times out.
       fits_at := least(coalesce(fits_at, clock), place.fits_at + _place_timeout() / 2);

@@ -2274,6 +2274,89 @@ $$;
 
 comment on function _declare_definition is 'Private: stores one definition of a list, applies it unless live workers declare another, and returns the outcome. The application is null if it has no name.';
 
+create or replace function _defer_group_unparks(target queue, n bigint default null)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  bound text collate "C";
+  keys text[];
+begin
+  if n = 0 then
+    return;
+  elsif n is not null then
+    with taken as (
+      delete from group_sweep c
+      where c.ctid = any (array(
+        select x.ctid
+        from group_sweep x
+        where x.queue_id = target.id
+        for update skip locked))
+      returning c.group_key
+    )
+    select max(t.group_key) into bound from taken t;
+  end if;
+  -- Only parked and suspended jobs have an infinite run_at.
+  perform
+  from lane l
+  cross join lateral (
+    select from job j
+    where j.lane_id = l.id and j.lane_id > 0 and (j.run_at, j.id) >= ('infinity', 0)
+    order by j.run_at, j.id
+    limit 1
+  ) parked
+  where l.id between _first_lane(target.id) and _last_lane(target.id)
+  limit 1;
+  if not found then
+    return;
+  end if;
+
+  keys := array(
+    with recursive line (key) as (
+      (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key >= coalesce(bound, '')
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      )
+      union all
+      select x.group_key
+      from line l
+      cross join lateral (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key > l.key
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      ) x
+    )
+    select l.key from line l limit n + 1);
+  if cardinality(keys) > n then
+    insert into group_sweep (queue_id, writer, group_key)
+    values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    keys := keys[1:n];
+  end if;
+  insert into passed_over (queue_id, group_key)
+  select target.id, g.key
+  from unnest(keys) g (key)
+  where case when (select * from _has_parked_jobs(target.id, g.key))
+    then _free_slots(target, g.key) > 0 or n is null and (
+      select l.held_until is not null from _group_limits(target, g.key, clock) l) end;
+end
+$$;
+
 create or replace function _delete_dead_jobs(ids bigint[])
 returns bigint
 language plpgsql
@@ -3463,6 +3546,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   edge record;
   failed_id bigint;
   scanned integer := 0;
@@ -3506,7 +3590,7 @@ begin
           when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
             then 'a claim will cancel this job'
           -- Mention a redrive only if the failed job is still stored or has a dead letter.
-          when exists (select from _stored_job(failed_id, _now())) or exists (
+          when exists (select from _stored_job(failed_id, clock)) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
             then 'this job is held until it is resumed or that job is redriven or restored'
@@ -6476,6 +6560,8 @@ as $$
   left join lateral (
     select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
   ) u on true
+  -- Otherwise `line` would be a subquery in the call of _places_ahead, which prevents inlining.
+  offset 0
 $$;
 
 comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
@@ -6568,9 +6654,13 @@ declare
 begin
   if limits is not null then
     place := _own_place(target.id, limits, clock);
-    select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
-    from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
-    if place.job_id is not null then
+    if place.job_id is null then
+      -- The queue is in no line, so only a pause delays it. This saves a claim the costly estimate.
+      select max(l.paused_until) into paused_until
+      from unnest(limits) n (name), _limit_state(n.name, clock) l;
+    else
+      select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
+      from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
       -- The time in the place is outdated if a limit or the line has changed since the queue's last
       -- claim. If the job now fits later, a claim must renew the place before it times out.
       fits_at := least(coalesce(fits_at, clock), place.fits_at + _place_timeout() / 2);
@@ -6716,12 +6806,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   slots integer;
   batch tid[];
   locked tid[];
 begin
   select l.slots, least(n, l.allowance) into slots, n
-  from _group_limits(target, group_key, _now()) l;
+  from _group_limits(target, group_key, clock) l;
   target.group_limit := slots;
   if n = 0 then
     return '{}'::tid[];
@@ -8502,6 +8593,55 @@ $$;
 
 comment on function _prune_unlisted is 'Private: deletes a schedule that its application no longer lists, unless it is paused or workers may need it. Returns whether it did.';
 
+create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
+  ids bigint[];
+  kept bigint[];
+  last_at timestamptz;
+  step record;
+begin
+  select array_agg(d.id), max(d.dead_at),
+    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
+  into ids, last_at, kept
+  from (
+    select x.id, x.dead_at, x.redrives
+    from dead_job x
+    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
+    order by x.dead_at
+    limit n
+    for update skip locked
+  ) d;
+  if kept is null then
+    return _delete_dead_jobs(ids);
+  end if;
+
+  step := _purge_dead_range(queue_id, start, last_at, n);
+  perform _spend_budget('dead', cardinality(kept));
+  if step.complete then
+    delete from dead_scan s
+    where s.ctid = any (array(
+      select x.ctid from dead_scan x
+      where x.queue_id = queue_id and x.dead_until = 'infinity'
+      for update skip locked));
+    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
+    perform _add_dead_scan(queue_id, start, last_at, waits => true);
+  end if;
+  return step.purged;
+end
+$$;
+
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -8829,6 +8969,96 @@ as $$
 $$;
 
 comment on function _recent_starts is 'Private: returns the buckets of a sliding window that still count at `clock`.';
+
+create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  queue_position timestamptz;
+  scan record;
+  examined bigint;
+  last_at timestamptz;
+  deleted bigint;
+  purged bigint := 0::bigint;
+begin
+  for scan in
+    select s.ctid, s.dead_after, s.dead_until,
+      -- A transaction that was open when the row was written can still commit a job in the range.
+      -- Its id is lower than the row's xmin; see _add_dead_scan.
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid)
+        as has_older_transaction
+    from dead_scan s
+    where s.queue_id = queue_id
+    order by s.dead_until
+    limit least(n, 100)
+  loop
+    exit when n <= 0;
+
+    -- 1. Skip a row that must stay as it is, or that another sweep has locked.
+    if scan.dead_until = 'infinity' then
+      -- This row is the queue's position. It is deleted once no job is left before it, or if the
+      -- clock was set back before it.
+      continue when scan.dead_after < _now() and exists (
+        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
+    else
+      continue when scan.has_older_transaction;
+    end if;
+    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
+    continue when not found;
+
+    -- 2. Purge the part of the range that lies before the queue's position.
+    -- _purge_by_queue_retention reads everything after the position.
+    queue_position := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
+      scan.dead_until := least(scan.dead_until, queue_position);
+      select count(*), max(d.dead_at) into examined, last_at
+      from (
+        select x.dead_at
+        from dead_job x
+        where x.queue_id = queue_id
+          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
+          and not x.blocks
+        order by x.dead_at
+        limit n
+      ) d;
+      if examined > 0 then
+        -- These jobs are not all due, because keep_dead was raised. The range stays until they are.
+        exit when last_at >= cutoff;
+        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
+        purged := purged + deleted;
+        n := n - examined::integer;
+        -- The jobs that were examined but not deleted also count against the budget.
+        perform _spend_budget('dead', greatest(examined - deleted, 0));
+        -- The range stays while it has a job to delete, such as one that was locked.
+        continue when exists (
+          select from dead_job d
+          where d.queue_id = queue_id
+            and d.dead_at > scan.dead_after and d.dead_at <= last_at
+            and not d.blocks
+            and _own_keep_dead(d.id, d.redrives) is null);
+        -- The limit ended the scan inside the range, so the next call continues from there.
+        if n = 0 and last_at < scan.dead_until then
+          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
+          exit;
+        end if;
+      end if;
+    end if;
+
+    -- 3. Delete the row, which no sweep needs any more.
+    delete from dead_scan s where s.ctid = scan.ctid;
+  end loop;
+  return purged;
+end
+$$;
 
 create or replace function _reconfigured_letter(letter jsonb)
 returns jsonb
@@ -12707,6 +12937,66 @@ begin
 end
 $$;
 
+create or replace function _use_existing_child(parent_id bigint, job_id bigint, new_root_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  parent_tree constant bigint := (
+    select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
+  matched record;
+begin
+  -- The job may be a sibling, or a dependency of the parent.
+  if exists (select from link l where l.job_id = parent_id and -l.on_id = -job_id) then
+    return;
+  end if;
+  -- Wait for a transaction that is ending the job. The block always rolls back, so that it keeps no
+  -- transaction id, and the advisory lock must therefore be taken outside it.
+  perform pg_advisory_xact_lock_shared(_link_lock_key());
+  begin
+    perform _require_live_jobs(array[job_id]);
+    raise exception 'roll back the block' using errcode = 'JQ003';
+  exception when sqlstate 'JQ003' then
+    null;
+  end;
+  select coalesce(j.tree_id, j.id) as tree, _is_dead_letter(j.payload) as is_letter into matched
+  from job j where j.id = job_id;
+
+  if found and matched.is_letter is not true then
+    -- The children of a newer tree may depend on this one; see _add_dependencies. A new tree is
+    -- exempt, because a concurrent producer can commit a job with a higher id than its root.
+    if matched.tree > parent_tree and parent_tree is distinct from new_root_id
+      or _waits_for_job(job_id, parent_id)
+    then
+      raise exception 'a duplicate child could create a dependency cycle'
+        using errcode = 'JQ004',
+          detail = format('%s: job %s cannot depend on job %s', _tree_node(), parent_id, job_id),
+          hint = 'Give the child another key or external id, or enqueue it when that job is done.';
+    end if;
+    perform _link_dependencies(array[parent_id], array[job_id]);
+  elsif _has_succeeded(job_id) then
+    perform _add_ended_children(array[parent_id],
+      jsonb_build_array(jsonb_build_object('outcome', 'acked')
+        || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
+    from done_job d where d.id = job_id;
+  elsif exists (select from _stored_job(job_id, clock)) then
+    -- The job is dead or cancelled, or is the dead letter that has taken over an external id.
+    raise exception 'a child is a duplicate of a dead or cancelled job'
+      using errcode = 'JQ004',
+        detail = format('%s: job %s', _tree_node(), job_id),
+        hint = 'Its parent would run without it. Redrive or discard the job that has failed.';
+  end if;
+end
+$$;
+
 create or replace function _waiting_in_group(
   queue_id bigint,
   key text,
@@ -14798,6 +15088,72 @@ Example:
   select * from pgq_sql.get_queue_limits('{emails}');
   -- emails | 100 | null | null
 $comment$;
+
+create or replace function get_retry_state(job_id bigint)
+returns table (retries integer, failures integer, state jsonb)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  perform _check_not_null('job_id', get_retry_state.job_id);
+  return query
+  select s.retries, s.failures, s.state
+  from retry_state s
+  where s.job_id = get_retry_state.job_id
+    and exists (select from _stored_job(get_retry_state.job_id, clock));
+end
+$$;
+
+create or replace function get_step_failures(job_id bigint)
+returns table (
+  name text,
+  outcome text,
+  attempts integer,
+  max_attempts integer,
+  followed boolean,
+  exception text,
+  message text,
+  data jsonb,
+  failed_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  perform _check_not_null('job_id', get_step_failures.job_id);
+  return query
+  select f.name collate "default",
+    case when f.is_final then 'failed'
+      when exists (
+        select from job_step s
+        where s.job_id = f.job_id and s.depth = f.depth and not s.is_signal and s.name = f.name
+        offset 0) then 'saved'
+      else 'retrying' end,
+    f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
+  from step_failure f
+  where f.job_id = get_step_failures.job_id
+    and exists (select from _stored_job(get_step_failures.job_id, clock))
+  order by f.failed_at, f.name;
+end
+$$;
 
 create or replace function import_jobs(lines text[], options jsonb default '{}')
 returns table (item text, count bigint)

@@ -20,12 +20,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   slots integer;
   batch tid[];
   locked tid[];
 begin
   select l.slots, least(n, l.allowance) into slots, n
-  from _group_limits(target, group_key, _now()) l;
+  from _group_limits(target, group_key, clock) l;
   target.group_limit := slots;
   if n = 0 then
     return '{}'::tid[];

@@ -17,7 +17,8 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  clock constant timestamptz := _now();
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
   ids bigint[];
   kept bigint[];
   last_at timestamptz;

@@ -12,6 +12,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   edge record;
   failed_id bigint;
   scanned integer := 0;
@@ -55,7 +56,7 @@ begin
           when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
             then 'a claim will cancel this job'
           -- Mention a redrive only if the failed job is still stored or has a dead letter.
-          when exists (select from _stored_job(failed_id, _now())) or exists (
+          when exists (select from _stored_job(failed_id, clock)) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
             then 'this job is held until it is resumed or that job is redriven or restored'

@@ -20,6 +20,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   bound text collate "C";
   keys text[];
 begin
@@ -87,6 +88,6 @@ begin
   from unnest(keys) g (key)
   where case when (select * from _has_parked_jobs(target.id, g.key))
     then _free_slots(target, g.key) > 0 or n is null and (
-      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
+      select l.held_until is not null from _group_limits(target, g.key, clock) l) end;
 end
 $$;

@@ -26,9 +26,13 @@ declare
 begin
   if limits is not null then
     place := _own_place(target.id, limits, clock);
-    select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
-    from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
-    if place.job_id is not null then
+    if place.job_id is null then
+      -- The queue is in no line, so only a pause delays it. This saves a claim the costly estimate.
+      select max(l.paused_until) into paused_until
+      from unnest(limits) n (name), _limit_state(n.name, clock) l;
+    else
+      select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
+      from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
       -- The time in the place is outdated if a limit or the line has changed since the queue's last
       -- claim. If the job now fits later, a claim must renew the place before it times out.
       fits_at := least(coalesce(fits_at, clock), place.fits_at + _place_timeout() / 2);

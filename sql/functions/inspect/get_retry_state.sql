@@ -14,13 +14,15 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
 begin
   perform _check_not_null('job_id', get_retry_state.job_id);
   return query
   select s.retries, s.failures, s.state
   from retry_state s
   where s.job_id = get_retry_state.job_id
-    and exists (select from _stored_job(get_retry_state.job_id, _now()));
+    and exists (select from _stored_job(get_retry_state.job_id, clock));
 end
 $$;
 

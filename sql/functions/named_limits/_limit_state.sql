@@ -40,4 +40,6 @@ as $$
   left join lateral (
     select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
   ) u on true
+  -- Otherwise `line` would be a subquery in the call of _places_ahead, which prevents inlining.
+  offset 0
 $$;

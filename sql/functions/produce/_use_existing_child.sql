@@ -16,6 +16,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   parent_tree constant bigint := (
     select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
   matched record;
@@ -53,7 +54,7 @@ begin
       jsonb_build_array(jsonb_build_object('outcome', 'acked')
         || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
     from done_job d where d.id = job_id;
-  elsif exists (select from _stored_job(job_id, _now())) then
+  elsif exists (select from _stored_job(job_id, clock)) then
     -- The job is dead or cancelled, or is the dead letter that has taken over an external id.
     raise exception 'a child is a duplicate of a dead or cancelled job'
       using errcode = 'JQ004',

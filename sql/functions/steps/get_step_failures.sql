@@ -23,6 +23,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
 begin
   perform _check_not_null('job_id', get_step_failures.job_id);
   return query
@@ -36,7 +38,7 @@ begin
     f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
   from step_failure f
   where f.job_id = get_step_failures.job_id
-    and exists (select from _stored_job(get_step_failures.job_id, _now()))
+    and exists (select from _stored_job(get_step_failures.job_id, clock))
   order by f.failed_at, f.name;
 end
 $$;

@@ -157,7 +157,6 @@ EQUIVALENT = {
     "_slowly_failing_jobs/fence/j.lease_until is not null (after not null)::integer where)": (
         "only saves reading the histories of jobs without a long attempt"
     ),
-    "_use_existing_child/clock/_now()": "affects only a retention that ends during the lock wait",
     "_yield_slot_to_children/fence/j.lease_until is null": "a running job is already due",
 }
 """Maps the name of each mutant to the reason."""

@@ -12,6 +12,7 @@ from psycopg.types.json import Jsonb
 from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, redefine
 from support.schema.plans import PlanRecorder
+from support.schema.schema_lint import INLINED
 
 pytestmark = pytest.mark.alone
 
@@ -554,6 +555,11 @@ def test_round_robin_scans_are_bounded(admin, case):
             assert plan.excessive_scans(MAX_ROWS, bounds) == []
 
 
+def called_functions(plans):
+    """Return the functions in FROM that the planner has not inlined."""
+    return {node.get("Function Name") for plan in plans for node in plan.nodes()}
+
+
 @pytest.mark.parametrize("analysed", ["before", "after"])
 def test_scans_under_named_limits_are_bounded(admin, analysed):
     """The third claim from each queue is stopped by the limit, and the fourth is refused."""
@@ -574,6 +580,7 @@ def test_scans_under_named_limits_are_bounded(admin, analysed):
         for call in [*["claim(%s, 'w', 10)"] * 4, "claim_delay_ms(%s)"]:
             for plan in session.plans(f"select pgq_sql.{call}", [queue]):
                 assert plan.excessive_scans(MAX_ROWS, bounds) == []
+                assert not called_functions([plan]) & set(INLINED)
     assert session.run("select used from pgq_sql.named_limits") == [(25,), (25,)]
 
 
@@ -663,7 +670,7 @@ def test_the_shared_scans_are_inlined(admin):
     plans = [plan for each in calls(prepare(admin, "ten rows")).values() for plan in each]
 
     assert {name for name in shared for plan in plans if f"{name}(" in plan.statement} == shared
-    assert {node.get("Function Name") for plan in plans for node in plan.nodes()} & shared == set()
+    assert not called_functions(plans) & set(INLINED)
 
 
 def test_claims_skip_finished_jobs(admin, connect):

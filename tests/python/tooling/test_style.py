@@ -174,6 +174,12 @@ def test_functions():
     assert_no_problems(FUNCTIONS, function_problems)
 
 
+def test_no_inlined_function_is_given_the_volatile_clock():
+    """Such an argument prevents inlining, so the function would be planned at every call."""
+    call = re.compile(rf"\b({'|'.join(INLINED)})\((?:[^()]|\([^()]*\))*_now\(\)")
+    assert_no_problems([*FUNCTIONS, *VIEWS], lambda text, _: call.findall(text))
+
+
 def test_tables():
     def find(text, name):
         return relation_problems(text, name, "sequence" if defined(text, "sequence") else "table")
