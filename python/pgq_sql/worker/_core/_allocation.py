@@ -4,11 +4,16 @@ from __future__ import annotations
 
 import math
 import random
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from ._poller import QueuePoller
+
+COMBINED_CALLS = 8
+"""The calls that one of many queues with a backlog gets at a time. The server's work for a claim of
+one job is almost that for eight. More would let a single queue take too many slots at once."""
 
 
 @dataclass(slots=True)
@@ -50,9 +55,11 @@ class Capacity:
             return math.inf
         return poller.plain_claim_at
 
-    def shares(self, pollers: Sequence[QueuePoller], now: float) -> dict[QueuePoller, int]:
+    def shares(
+        self, pollers: Sequence[QueuePoller], now: float, *, combine: bool
+    ) -> dict[QueuePoller, int]:
         """Return the number of calls to claim from each queue that gets any."""
-        shares = by_weight(pollers, self.calls)
+        shares = by_weight(pollers, self.calls, combine=combine)
         sharing = [one for one in shares if one.transactional != "none"]
         if sum(shares[one] for one in sharing) > self.transactional_calls:
             allowed = by_weight(sharing, self.transactional_calls)
@@ -114,16 +121,34 @@ class Size(NamedTuple):
     at_once: int
 
 
-def by_weight(pollers: Sequence[QueuePoller], calls: int) -> dict[QueuePoller, int]:
-    """Divide calls by the queues' weights, within their limits."""
+def by_weight(
+    pollers: Sequence[QueuePoller], calls: int, *, combine: bool = False
+) -> dict[QueuePoller, int]:
+    """Divide calls by the queues' weights, within their limits.
+
+    With `combine`, the remainder goes to fewer of the queues that have a backlog.
+    """
     if not pollers or calls <= 0:
         return {}
     total = sum(poller.consumer.weight for poller in pollers)
     exact = {poller: calls * poller.consumer.weight / total for poller in pollers}
-    shares = {poller: int(share) for poller, share in exact.items()}
+    shares = Counter({poller: int(share) for poller, share in exact.items()})
     # Assign the remainder at random, which is fair on average and needs no state.
     if rest := calls - sum(shares.values()):
         fractions = [exact[poller] - shares[poller] for poller in pollers]
-        for poller in random.choices(pollers, fractions, k=rest):  # noqa: S311
-            shares[poller] += 1
+        drawn = random.choices(pollers, fractions, k=rest)  # noqa: S311
+        shares.update(_combined(drawn) if combine else drawn)
     return {poller: int(min(count, poller.capacity)) for poller, count in shares.items() if count}
+
+
+def _combined(drawn: Sequence[QueuePoller]) -> list[QueuePoller]:
+    """Give each run of draws of queues with a backlog to its first queue.
+
+    That queue was drawn like the others, so the average shares do not change.
+    """
+    single: list[QueuePoller] = []
+    runs: list[QueuePoller] = []
+    for one in drawn:
+        can_take_run = one.policy.answer.is_full and one.capacity >= COMBINED_CALLS
+        (runs if can_take_run else single).append(one)
+    return single + [runs[i - i % COMBINED_CALLS] for i in range(len(runs))]
