@@ -46053,29 +46053,16 @@ begin
     limit 100
   ) j
   where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
-    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+    -- Only its error shows that a dead job's lease expired. _expiry_errors and _fatal_crash_error
+    -- write these errors.
+    and (j.error = _expiry_error() or starts_with(j.error, 'max_crashes reached: '))
+    and j.attempt >= _crashes_until_isolated()
   group by q.name
   order by q.name;
 end
 $$;
 
 comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases.';
-
--- _ended_by_lease: returns 'expiry' or 'max_run_time' if an attempt with this error ended with its
--- lease, and otherwise null.
---
--- Notes:  A dead job keeps no other record of this. _expiry_errors and _fatal_crash_error write
---         these errors.
-create or replace function _ended_by_lease(error text)
-returns text
-language sql
-immutable
-return case
-  when error = _expiry_error() or starts_with(error, 'max_crashes reached: ') then 'expiry'
-  when starts_with(error, 'max_run_time of ') then 'max_run_time'
-end;
-
-comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run_time'' if an attempt with this error ended with its lease, and otherwise null.';
 
 -- _expired_lease_hint: returns the start of doctor's advice for a job whose leases keep expiring.
 --
@@ -53759,6 +53746,15 @@ begin
 end
 $$;
 
+create or replace function _ended_by_lease(error text)
+returns text
+language sql
+immutable
+return case
+  when error = _expiry_error() or starts_with(error, 'max_crashes reached: ') then 'expiry'
+  when starts_with(error, 'max_run_time of ') then 'max_run_time'
+end;
+
 create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
 returns void
 language plpgsql
@@ -54412,6 +54408,8 @@ comment on function _unpark_failed_in is 'Private: returns whether this session 
 comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
+
+comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run_time'' if an attempt with this error ended with its lease, and otherwise null.';
 
 comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
 

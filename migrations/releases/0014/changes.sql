@@ -2189,7 +2189,10 @@ begin
     limit 100
   ) j
   where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
-    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+    -- Only its error shows that a dead job's lease expired. _expiry_errors and _fatal_crash_error
+    -- write these errors.
+    and (j.error = _expiry_error() or starts_with(j.error, 'max_crashes reached: '))
+    and j.attempt >= _crashes_until_isolated()
   group by q.name
   order by q.name;
 end
@@ -16982,6 +16985,8 @@ comment on function _delete_dormant_schedules is null;
 
 comment on function _drop_legacy_tables is null;
 
+comment on function _ended_by_lease is null;
+
 comment on function _error_pattern is null;
 
 comment on function _exhaustion_errors is null;
@@ -17105,6 +17110,8 @@ drop function _declare_schedule;
 drop function _delete_dormant_schedules;
 
 drop function _drop_legacy_tables;
+
+drop function _ended_by_lease;
 
 drop function _error_pattern;
 

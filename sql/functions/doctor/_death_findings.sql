@@ -32,7 +32,10 @@ begin
     limit 100
   ) j
   where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
-    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+    -- Only its error shows that a dead job's lease expired. _expiry_errors and _fatal_crash_error
+    -- write these errors.
+    and (j.error = _expiry_error() or starts_with(j.error, 'max_crashes reached: '))
+    and j.attempt >= _crashes_until_isolated()
   group by q.name
   order by q.name;
 end
