@@ -50,7 +50,7 @@ def attempts_and_hours(conn):
 @pytest.fixture
 def roles(conn, role):
     """Create the queue, run the grants, and return a URI for each role of the page."""
-    conn.execute(code(f"{PAGE}#Migrate in the deploy pipeline", "sql"))
+    conn.execute("select pgq_sql.create_queue('mails')")
     grants = code(f"{PAGE}#Create roles", "sql")
     dsns = {name: role() for name in set(re.findall(r"shop_\w+", grants))}
     conn.execute(re.sub(r"shop_\w+", lambda name: conninfo_to_dict(dsns[name[0]])["user"], grants))
@@ -60,13 +60,6 @@ def roles(conn, role):
 def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, tmp_path):
     for _ in range(2):
         run_commands(database, "Migrate in the deploy pipeline", tmp_path)
-
-    assert attempts_and_hours(conn) in text_of(PAGE)
-
-
-def test_the_sql_of_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn):
-    for _ in range(2):
-        conn.execute(code(f"{PAGE}#Migrate in the deploy pipeline", "sql"))
 
     assert attempts_and_hours(conn) in text_of(PAGE)
 

@@ -157,6 +157,22 @@ def test_a_handler_with_children_runs_its_last_part_once(app, capsys, widths, ma
     assert capsys.readouterr().out == f"made {made}\n"
 
 
+@pytest.mark.parametrize(
+    ("widths", "outcome", "restored"), [([0], "inserted", False), ([0, 1], "existing", True)]
+)
+def test_a_tree_is_superseded_unless_a_child_has_succeeded(app, widths, outcome, restored):
+    client = app["client"]
+    run_python("trees.md", app)
+    drain(client, app["tasks"], reraise=True)
+    app["submit"]("a", widths)
+    (failed,) = client.claim("default", "me")
+    client.dead_letter(failed.job_id, failed.token)
+    drain(client, app["tasks"], reraise=True)
+
+    assert app["submit"]("a", [1, 2]) == outcome
+    assert (client.restore_job(failed.parent_id) != "duplicate") == restored
+
+
 def test_results(app):
     task, calls = code("docs/howto/results.md", "python").split("\n\n")
     exec(task, app)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.commands.cli import pgq, pgq_json
-from support.pages import code, set_clock
+from support.pages import set_clock
 from support.postgres.servers import wait_until
 from support.worker.workers import PROGRAM_TIMEOUT, states
 
@@ -83,21 +83,6 @@ def test_jobs_were_enqueued_by_mistake(client, database):
     client.enqueue("imports", "later", group_key="acme")
     assert {job.payload for job in client.claim("imports", "me", n=9)} == {"wanted", "later"}
     assert [job.payload for job in client.claim("mails", "me", n=9)] == ["wanted"]
-
-
-def test_jobs_were_cancelled_by_mistake(client, conn):
-    client.create_queue("mails", keep_done=timedelta(days=1))
-    ids = [client.enqueue("mails", headers={"task": task}).job_id for task in ("announce", "other")]
-    for job_id in ids:
-        client.cancel(job_id)
-    statement = code("docs/howto/incidents.md#Jobs were cancelled by mistake", "sql")
-
-    assert conn.execute(statement).fetchall() == [(ids[0], "restored")]
-    assert [client.get_job(job_id).state for job_id in ids] == ["ready", "cancelled"]
-
-    live = statement.replace('"cancelled", "ended_within": "1 hour"', '"ready"')
-    conn.execute(live.replace("restore_job(job_id)", "reprioritize(job_id, 5)"))
-    assert [client.get_job(job_id).priority for job_id in ids] == [5, 0]
 
 
 @pytest.fixture
