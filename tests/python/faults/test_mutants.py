@@ -30,8 +30,8 @@ KILLERS = {
         "races/test_interleavings.py::test_races_on_an_unclaimed_job[suspend-commits-promote]"
     ),
     "_requeue_late_jobs/call/_register_producer(lane_id)": (
-        "races/test_producer_registration.py::test_call_that_sets_run_at_registers_a_producer"
-        "[given11-count(*) from sweep()-1]"
+        "races/test_producer_registration.py"
+        "::test_sweep_that_requeues_a_late_job_registers_a_producer"
     ),
 }  # fmt: skip
 

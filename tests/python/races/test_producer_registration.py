@@ -86,6 +86,17 @@ def test_restore_job_registers_a_producer(stage):
         assert conn.execute((OWN_LOCKS + REGISTERED).encode(), row).fetchall() == [(1, True)]
 
 
+def test_sweep_that_requeues_a_late_job_registers_a_producer(stage):
+    """A claim whose clock is ahead moves the head, so the second job is committed below it."""
+    stage.select(ENQUEUE, "job_id from claim('q', 'w', 1, '9 hours')", late(CLAIM), ENQUEUE)
+    sweep = late("count from sweep() where task = 'late'")
+    conn = stage.session(sweep)
+    with conn.transaction():
+        row = conn.execute("select txid_current() & 4294967295").fetchone()
+        assert run_step(conn, sweep) == 1
+        assert conn.execute((OWN_LOCKS + REGISTERED).encode(), row).fetchall() == [(2, True)]
+
+
 def test_ack_that_requeues_a_parent_registers_a_producer(stage):
     """The child is locked, so the ack requeues the parent instead of parking it."""
     stage.select(ENQUEUE, CLAIM, CHILD)
