@@ -63,8 +63,12 @@ class Work:
     entries: int
     """The index entries that it has read. They show a scan sooner, because a page has hundreds."""
 
-    def exceeds(self, smaller, further_jobs):
-        own = replace(self, buffers=self.buffers - further_jobs // ENTRIES_PER_PAGE)
+    def exceeds(self, smaller, further_jobs, further_entries):
+        own = replace(
+            self,
+            buffers=self.buffers - further_jobs // ENTRIES_PER_PAGE,
+            entries=self.entries - further_entries,
+        )
         pairs = zip(astuple(own), astuple(smaller), strict=True)
         return any(large > FACTOR * small + MARGIN for large, small in pairs)
 
@@ -132,13 +136,15 @@ def test_work_does_not_grow_with_the_backlog(name, sizes, changes, server, templ
         with database_in(state, size, server, template, changes) as conn:
             measured.append({call: work_of(conn, query) for call, query in CALLS.items()})
 
+    further_jobs = sizes[1] - sizes[0]
     faults = []
     for call in CALLS:
         small, large = (each[call] for each in measured)
         row = f"{name} | {call} | {astuple(small)} | {astuple(large)}"
         print(row)
         must_be_bounded = call not in state.grows
-        if must_be_bounded and large.exceeds(small, sizes[1] - sizes[0]):
+        further_entries = int(further_jobs * state.running) if call in CLAIMS else 0
+        if must_be_bounded and large.exceeds(small, further_jobs, further_entries):
             faults.append(row)
         if (must_be_bounded or call in CLAIMS) and large.jobs > MAX_REWRITTEN_JOBS:
             faults.append(row)

@@ -24,6 +24,8 @@ class State:
     """Whether that transaction then commits."""
     grows: dict[str, str] = field(default_factory=dict)
     """The calls whose work may grow with the backlog, each with the reason."""
+    running: float = 0
+    """The share of the jobs that are running. The sweep in a claim reads the entry of each once."""
 
 
 def jobs(options="", *, queue="q", n="{size}"):
@@ -188,6 +190,7 @@ STATES = {
             "insert into passed_over select p.* from passed_over p, generate_series(1, 5)",
         ],
         grows=because(RUNNING, "report_worker", "sweep"),
+        running=0.5,
     ),
     "expired jobs": State([jobs(f"{EXPIRED}, {FOLLOW_UP}"), jobs(n=100)], first_job=PLAIN),
     "expired jobs behind a ready one": State(
