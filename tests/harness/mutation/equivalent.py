@@ -158,5 +158,32 @@ EQUIVALENT = {
         "only saves reading the histories of jobs without a long attempt"
     ),
     "_yield_slot_to_children/fence/j.lease_until is null": "a running job is already due",
+    "_apply_definition/clock/_now()": "the timestamp is informational",
+    "_end_leases/clock/j.run_at > _now()": "a job that is due keeps its position without its slot",
+    "_end_leases/comparison/q.group_limit > 1": "_free_tenant_slots repeats the check",
+    "_insert_new_batch/clock/_now()": "matters only after a lock wait of a minute, and polls find the job",
+    "_next_in_tenants/comparison/(-j.lane_id, _group_position(j), j.id) > (-parked.lane_id, parked.group_position, parked.id)": (
+        "the job is due, so it is not the parked one"
+    ),
+    "_next_in_tenants/comparison/target.group_limit < unlimited()": "only saves a count",
+    "_outage/fence/s.token > 0 (after '294276-01-01Z', _lane_sample_size()) s where)": (
+        "only saves examining the jobs that have never run"
+    ),
+    "_outage/fence/s.token > 0 (after ) s where)": (
+        "only saves examining the jobs that have never run"
+    ),
+    "_outage/fence/s.token > 0 (after clock, _lane_sample_size()) s where)": (
+        "only saves examining the jobs that have never run"
+    ),
+    "_resolve_schedule/clock/_now()": (
+        "the next report handles a worker that falls silent during the call"
+    ),
+    "apply_task_options/clock/j.lease_until > _now()": (
+        "the token still fences a lease that expires during the call"
+    ),
+    "pause_limits/lock/for update": "the delete locks the same rows, in the order of its index",
+    "restore_job/clock/d.keep_until > _now()": (
+        "affects only a retention that ends during the lock wait"
+    ),
 }
 """Maps the name of each mutant to the reason."""

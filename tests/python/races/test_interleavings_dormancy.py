@@ -85,6 +85,16 @@ def test_a_rollback_that_meets_a_firing_tick_applies_at_the_next_report(stage):
     assert stage.select("report_schedules('old', '{q}')", payload) == {}
 
 
+def test_a_definition_that_returns_during_a_tick_does_not_repeat_it(stage):
+    """It would resume at its own next tick only if the other definition had not fired."""
+    due_soon = "update schedule set tick_at = now() + '1 h', due_at = now() + '1 h'"
+    stage.select(STOP_OLD, "report_schedules('new', '{q}', stopped => true)")
+    stage.select(DECLARE.replace("10000 days", "9999 days"))
+    stage.conn.execute(due_soon)
+    ticked = [(1, "ready", 0, 0)]
+    stage.race(Race([], FIRE, DECLARE, "updated", ticked, waits=True, then={FIRE: 0}))
+
+
 def test_a_regular_report_does_not_wait_for_a_declaration(stage):
     stage.race(Race([], DECLARE, "report_schedules('old', '{q}')", True, []))
 

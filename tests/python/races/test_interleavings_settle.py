@@ -93,3 +93,14 @@ def test_a_retry_that_another_call_is_saving_records_no_error(stage):
     then = {"failures from get_retry_state(1)": 0, "count(*) from get_job_errors(1)": 0}
     final_jobs = [(1, "running", 1, 1), (2, "running", 1, 1)]
     stage.race(Race(given, first, second, "saved", final_jobs, waits=True, then=then))
+
+
+def test_task_options_are_not_applied_to_a_job_that_was_just_released(stage):
+    apply = """count(*) from apply_task_options('{1}', '{1}', '{"max_attempts": 1}')"""
+    final_jobs = [(1, "ready", 0, 1), (2, "running", 1, 1)]
+    stage.race(Race([], "release(1, 1)", apply, 0, final_jobs, waits=True))
+
+
+def test_concurrent_releases_refund_one_attempt(stage):
+    final_jobs = [(1, "ready", 0, 1), (2, "running", 1, 1)]
+    stage.race(Race([], "release(1, 1)", "release(1, 1)", "lost", final_jobs, waits=True))

@@ -135,6 +135,12 @@ def test_a_claim_does_not_wait_for_the_drop_of_its_limit(stage):
         assert stage.select(claim("c")) == 4
 
 
+def test_the_drop_of_a_limit_does_not_wait_for_a_claim(stage):
+    stage.select(create("c", "c"), fill("c"), claim("c", 1))
+    drop = "count(drop_limit('c')) from (select alter_queue('c', reset => '{limits}') offset 0) x"
+    assert overlap(stage, claim("c"), drop) == 1
+
+
 def test_a_queue_that_finds_the_limit_locked_is_told_to_claim_before_it_loses_its_place(stage):
     stage.select(claim("a"), claim("ab"), "set_limit('a', 5, '2 hours')")
     assert overlap(stage, claim("a"), claim("ab")) == 0

@@ -75,6 +75,17 @@ def test_sweep_skips_a_locked_hint_of_a_parked_job(stage):
     assert stage.select(sweep, left) == 0
 
 
+def test_an_ack_skips_the_locked_hint_of_the_job_that_it_unparks(stage):
+    enqueue, claim = "enqueue('q', priority => {}, group_key => 'g')".format, "claim('q', 'w', 9)"
+    stage.select("alter_queue('q', group_limit => 2)", enqueue(0), enqueue(0), claim)
+    stage.select(enqueue(0), enqueue(1), claim, claim)
+    left = "count(*) from parked_rank"
+    assert stage.select(left) == 1
+    final_jobs = [(2, "running", 1, 1), (3, "waiting", 0, 0), (4, "running", 1, 1)]
+    then = {left: 1, f"job_id from {claim}": 4}
+    stage.race(Race([], lock_all("parked_rank"), "ack(1, 1)", "acked", final_jobs, then=then))
+
+
 def test_sweep_skips_a_locked_stopped_attempt(stage):
     stage.conn.execute("insert into stopped_attempt values (1, 1)")
     sweep, left = "count(*) > 0 from sweep()", "count(*) from stopped_attempt"

@@ -8,9 +8,11 @@ from support.schema.injection import BLOCK, blocked_call, inject, redefine, wrap
 
 LOCK = "count(*) from _lock_for_move('{1}')"
 SCHEDULE = "schedule('s', 'q', every => '10000 days')"
+LIMIT = ["set_limit('api', 1, '1 s')", """alter_queue('q', options => '{"limits": ["api"]}')"""]
 
 RACES = {
     "schedule": Race([SCHEDULE], LOCK, "unschedule('s')", True, [], waits=True),
+    "limit": Race(LIMIT, LOCK, "pause_limits('{api}')", True, [], waits=True),
     "dead": Race(
         ["enqueue('q')", "dead_letter_job(1)"], LOCK, "discard_dead(array[1])", 1, [], waits=True
     ),

@@ -189,6 +189,26 @@ def test_watermark_does_not_pass_a_job_that_a_sweep_recovers(queue, connect):
     assert scalar(queue, CLAIM) == job
 
 
+def test_watermark_does_not_pass_a_late_job_that_a_sweep_requeues(queue, connect):
+    """The job is late because a claim whose clock is ahead has moved the head."""
+    queue.execute(CLOCK.read_bytes())
+    inject(queue, NO_SWEEP, wrap("_register_producer", before=BLOCK))
+    sweeper, bucket = connect(autocommit=False), "select pgq_sql._time_bucket(pgq_sql._now())"
+    behind = connect()
+    for conn in (queue, sweeper):
+        conn.execute("set test.ahead = '2 hours'")
+    advance_watermark(queue)
+    job = scalar(behind, ENQUEUE_UNGROUPED)
+    requeued = "select count from pgq_sql.sweep() where task = 'late'"
+    with blocked_call(queue, sweeper, requeued) as sweep:
+        began = scalar(queue, bucket)
+        wait_until(lambda: scalar(queue, bucket) != began)
+    assert sweep.end() == 1
+    advance_watermark(queue)
+    sweeper.commit()
+    assert scalar(queue, CLAIM) == job
+
+
 def test_dependency_finishes_between_validation_and_linking(queue, connect):
     inject(queue, wrap("_require_live_jobs", after=BLOCK))
     first = scalar(queue, ENQUEUE)

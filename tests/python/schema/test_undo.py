@@ -225,6 +225,31 @@ def test_the_newer_request_follows_a_running_older_one(client, versions):
     assert run_all(client) == [3]
 
 
+def test_a_locked_older_request_is_left_to_a_sweep(client, versions, connect, sql):
+    client.redrive([2])
+    sql("select set_config('statement_timeout', '5 s', false)")
+    with connect(autocommit=False) as holder:
+        holder.execute("select from pgq_sql.job where id = 1 for no key update")
+        assert sql("select outcome from redrive('{4}') where job_id = 4") == "redriven"
+        assert (state(client, 1), state(client, 3)) == ("waiting", "cancelled")
+    client.sweep()
+    assert (state(client, 1), state(client, 3)) == ("cancelled", "waiting")
+
+
+def test_a_debounced_request_with_a_new_child_keeps_its_key(client):
+    for dependency in (1, 3):
+        client.enqueue("q")
+        client.enqueue("q", depends_on=[dependency], dedup_key="k")
+        client.dead_letter_job(dependency)
+        assert run_all(client) == []
+    client.redrive([1])
+    assert client.enqueue("q", dedup_key="k", dedup_mode="debounce", dedup_for=DAY).job_id == 2
+    client.enqueue("q", parent_id=2)
+    client.redrive([3])
+    assert state(client, 4) == "cancelled"
+    assert state(client, 2) != "cancelled"
+
+
 @pytest.mark.parametrize("options", [None, {}, {"dedup_mode": "debounce", "dedup_for": DAY}])
 def test_an_older_dependent_yields_its_key_unless_it_was_replaced(client, options):
     for dependency in (1, 3):

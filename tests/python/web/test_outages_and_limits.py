@@ -116,6 +116,16 @@ def test_a_queue_that_never_had_a_success(scene, kind):
     assert not scene.step(50)
 
 
+@pytest.mark.parametrize(("failures", "is_outage"), [(1, False), (2, True)])
+def test_a_running_job_counts_from_its_third_attempt(scene, failures, is_outage):
+    scene.add("bad", 3)
+    for at in (10, 20)[:failures]:
+        scene.step(at)
+    scene.at(30)
+    assert len(scene.client.claim("q", "w", n=3)) == 3
+    assert scene.step(41) == is_outage
+
+
 def test_rare_jobs_that_all_fail(scene):
     scene.add("good", 120)
     found = [scene.step(10)]
@@ -269,6 +279,29 @@ def test_a_limit_that_does_not_hold_the_backlog_is_not_blamed(scene, setup):
     scene.client.claim("q", "w")
     (found,) = [one for one in scene.findings() if one.finding == "backlog"]
     assert "add workers" in found.hint
+
+
+def test_the_rate_of_a_group_counts_from_four_fifths_while_its_jobs_wait(scene):
+    scene.call("set_group_limits('q', 'g', unlimited(), 5, '1 h')")
+    reasons = []
+    for calls in (
+        "enqueue('q', group_key => 'g') from generate_series(1, 5); claim('q', 'w', 3)",
+        "claim('q', 'w')",
+        "claim('q', 'w')",
+    ):
+        scene.call(calls)
+        reasons.append([one.reason for one in scene.client.backlog_limits()])
+    assert reasons == [[], ["group rate limit"], []]
+
+
+def test_a_postponed_job_that_has_started_is_no_backlog(scene):
+    scene.call("set_group_limits('q', 'g', unlimited(), 1, '1 min')")
+    scene.call("enqueue('q', group_key => 'g') from generate_series(1, 2); claim('q', 'w', 2)")
+    scene.call("claim('q', 'w')")
+    assert [one.reason for one in scene.client.backlog_limits()] == ["group rate limit"]
+    scene.at(70)
+    assert len(scene.client.claim("q", "w")) == 1
+    assert scene.client.backlog_limits() == []
 
 
 def test_backlogs_at_a_limit_have_their_own_line(scene, page_of):

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(24);
+select plan(26);
 select setseed(0);
 
 create function pg_temp.later() returns void language sql as $$
@@ -101,6 +101,13 @@ insert into suspect select job_id, 1, 1, _now() from jobs where queue = 'u';
 select claim('u', 'slow', 1, '1 s');
 select pg_temp.at((_now() + '2 s')::text), pg_temp.skip_maintenance('u');
 select is(pg_temp.claimed('u', 'slow'), 1, 'an expired lease does not count towards the limit');
+
+select set_limit('starts', 100, '1 min');
+select create_queue('named', max_attempts => 10, options => '{"limits": ["starts"]}');
+select pg_temp.fill('named', 6);
+select pg_temp.claimed('named', 'n'), pg_temp.later() from generate_series(1, 2);
+select is(pg_temp.claimed('named', 'n'), 4, 'a claim under a named limit releases suspects too');
+select is(used::integer, 4, 'the limit counts only the jobs that it returns') from named_limits;
 
 select * from finish();
 rollback;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(46);
+select plan(59);
 
 create function pg_temp.put(payloads text, key text, priority integer default 0)
 returns void language sql as $$
@@ -43,6 +43,21 @@ begin
   perform pg_temp.settle('release', 'a'), pg_temp.put('h', 't'), pg_temp.park();
   perform pg_temp.settle('release', 'g'), reschedule(pg_temp.id('g'), delay => '1 h');
   return next is(pg_temp.take(), 'h', o || ': a rescheduled job frees its slot');
+
+  -- The same holds if no job is parked.
+  perform pg_temp.restart(o), pg_temp.put('a b', 't'), pg_temp.take();
+  perform pg_temp.settle('release', 'a b'), pg_temp.pass(1);
+  return next is(pg_temp.take(), 'a b', o || ': released jobs use no slots');
+  perform pg_temp.settle('ack', 'b'), pg_temp.settle('retry', 'a');
+  perform pg_temp.put('c d', 't'), pg_temp.pass(3601);
+  return next is(pg_temp.take(), 'c d', o || ': a retry follows the jobs enqueued in its delay');
+
+  perform pg_temp.restart(o), alter_queue('q', expires_in => '1 h'), pg_temp.put('a b c d', 't');
+  return next is(pg_temp.park(), 'a b', o || ': jobs that can expire start');
+  perform pg_temp.put('e', 't', 1), pg_temp.park(), pg_temp.settle('ack', 'a');
+  return next is(pg_temp.take(), 'e', o || ': they are unparked by priority');
+  perform pg_temp.settle('ack', 'b');
+  return next is(pg_temp.take(), 'c', o || ': and then by position');
 
   perform pg_temp.restart(o), pg_temp.put('a b c', 't', -1), pg_temp.put('d', 't');
   perform pg_temp.put('e', 't', 1);
@@ -125,10 +140,26 @@ select pg_temp.put('b', 'u', -1), pg_temp.pass(1);
 select is(count(*), 1::bigint, 'also between older and newer ones')
 from generate_series(1, 2) i, pop('q', 1 + 0 * i) p where p.payload = '"a"';
 
+select pg_temp.restart('round_robin'), pg_temp.backlog(1200, 't'), pg_temp.backlog(5, 'u', -1);
+select pg_temp.pass(1), pg_temp.put('a b', 'u'), pg_temp.pass(1);
+select is(array_agg(p.payload #>> '{}' order by i), '{a,b}', 'its urgent jobs keep their order')
+from generate_series(1, 4) i, pop('q', 1 + 0 * i) p where p.group_key = 'u';
+
 select pg_temp.restart('fifo'), pg_temp.backlog(2500, 't'), pg_temp.park();
 select alter_queue('q', group_limit => unlimited());
 select is(count(*), 2498::bigint, 'claims alone start all jobs when the limit is lifted')
 from generate_series(1, 10) i, pg_temp.pass(2 + 0 * i) t, claim('q', 'w', 1000 + 0 * i) c;
+
+-- On a running clock, a released job is due slightly before the release ends.
+\ir ../support/clock.sql
+select pg_temp.restart('fifo'), pg_temp.put('a b c', 't'), pg_temp.park(), pg_temp.pass(10);
+select pg_temp.settle('release', 'a'), pg_temp.settle('ack', 'b');
+select pg_temp.pass(10), _advance_heads(id) from queue where current;
+select pg_temp.pass(10), pg_temp.swept();
+select ok((select tail > _group_position(j) from _watermark(j.lane_id)),
+  'the tail can pass the position of a released job')
+from job j where j.payload = '"a"';
+select is(pg_temp.take(), 'a c', 'that job still starts first');
 
 select * from finish();
 rollback;

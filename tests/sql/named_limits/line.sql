@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
 \ir ../support/costs.sql
-select plan(32);
+select plan(37);
 
 select set_limit('tokens', 100, '10 s');
 select pg_temp.limited('big'), pg_temp.limited('small'), pg_temp.limited('urgent');
@@ -58,6 +58,15 @@ select is(pg_temp.take('small'), '20', 'nor does a suspended job');
 select pg_temp.wait_at(300), pause_queue('big');
 select is(pg_temp.take('small'), '20', 'nor does a paused queue');
 select resume_queue('big');
+select pg_temp.wait_at(330), alter_queue('big', reset => '{limits}');
+select is(pg_temp.take('big'), '95', 'a queue that leaves the limit starts its job');
+select is(pg_temp.take('small'), '20', 'a running job holds no place');
+select alter_queue('big', expires_in => '5 s', options => '{"limits": ["tokens"]}');
+select pg_temp.settle('ack', '95'), pg_temp.wait_at(360);
+select is(pg_temp.take('small'), '', 'a job that can expire holds its place');
+select pg_temp.after(366);
+select is(pg_temp.take('small'), '20', 'until it has expired');
+select alter_queue('big', reset => '{expires_in}');
 select pg_temp.wait_at(400), pg_temp.take('small');
 select is(claim_delay_ms('small', 60000), 21000, 'a later queue sleeps until its own turn');
 select pg_temp.after(411.9);
@@ -101,6 +110,14 @@ select is(pg_temp.take('small'), '', 'a lower priority that claims first gets no
 select is(claim_delay_ms('small'), 50, 'and tries again soon');
 select is(pg_temp.take('urgent'), '21 22 23', 'the higher one gets all its jobs');
 select is(pg_temp.take('small'), '24', 'the lower one gets the rest');
+
+-- A claim that has no job to start must not keep other queues from the limit.
+select set_limit('spare', 5, '1 s'), create_queue('busy'), enqueue('busy'), pg_temp.take('busy');
+select alter_queue('busy', options => '{"limits": ["spare"]}'), pg_temp.take('busy');
+select is(count(*), 0::bigint, 'a queue whose jobs are all running does not lock the limit')
+from pg_locks l
+where l.locktype = 'advisory' and l.pid = pg_backend_pid()
+  and (l.classid::bigint << 32) | l.objid::bigint = _named_limit_lock_key('spare');
 
 select * from finish();
 rollback;

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(16);
+select plan(17);
 
 -- Claims the only ready job, and returns its max_attempts under these options.
 create function pg_temp.applied(options jsonb) returns integer language sql as $$
@@ -28,6 +28,11 @@ select is((select _failure_hook(id, redrives) -> 'priority' from job where paylo
 select is_empty($$
   select a from jobs j, apply_task_options(array[j.job_id], array[j.token + 1], '{}') a $$,
   'a stale token changes nothing');
+select set_config('test.ahead', '1 hour', true);
+select is_empty($$
+  select a from jobs j, apply_task_options(array[j.job_id], array[j.token], '{}') a $$,
+  'nor does an expired lease');
+select set_config('test.ahead', '', true);
 
 select schedule('often', 'q', every => '1 minute');
 select run_schedule('often');

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(19);
+select plan(20);
 
 create function pg_temp.unclaim(payloads text, resent boolean default false)
 returns text language sql as $$
@@ -40,6 +40,11 @@ select is(pg_temp.settle('release', '1'), 'released', 'another job is released')
 select ok((select run_at from job where payload = '"1"')
   > (select run_at from job where payload = '"3000"'), 'that one goes to the end');
 select purge_queue('q'), drop_queue('q', force => true);
+
+select create_queue('q', visibility_timeout => '1 hour', expires_in => '1 day');
+select pg_temp.put_group('a b c', null), pg_temp.take('q', 1), pg_temp.unclaim('a');
+select is(pg_temp.take(), 'b a c', 'it can follow a job that expires later');
+select drop_queue('q', force => true);
 
 select create_queue('q', visibility_timeout => '1 hour');
 select enqueue('q', '"low 1"'), enqueue('q', '"a"', priority => 1),
