@@ -6,7 +6,7 @@ takes one job or one batch, or if the locked job is parked ahead of them.
 
 import pytest
 
-from harness.races.interleaving import Stage, run_step
+from harness.races.interleaving import Stage, interleave, lock_all, run_step
 from support.schema.injection import BLOCK, blocked_call, inject, insert_at, redefine
 
 ENQUEUE = "enqueue('q', group_key => 'g')"
@@ -168,3 +168,18 @@ def test_the_backlog_behind_a_running_and_a_locked_job_hides_no_other_job(stage)
         run_step(sender, "signal(2, 'approved')")
         assert [job for _ in range(3) for job in stage.select(claim)] == [5502]
         assert stage.select("count(*) > 0 from jobs where state = 'waiting'") is True
+
+
+def test_a_claim_does_not_wait_to_free_the_slots_of_locked_released_jobs(stage):
+    """Their tenant appears full, so the claim tries to park its backlog."""
+    stage.select(
+        "alter_queue('q', group_limit => 2)",
+        "count(enqueue('q', group_key => 'g')) from generate_series(1, 2)",
+        "count(*) from claim('q', 'w', 2)",
+        "count(*) from release_many('{1,2}', '{1,1}')",
+        "enqueue('q', group_key => 'g')",
+    )
+    claim = "count(*) from claim('q', 'w', 2)"
+    sessions = (stage.session(), lock_all("job where id < 3")), (stage.session(), claim)
+    assert interleave(stage.conn, *sessions, commits=True, waits=False) == 0
+    assert stage.select(claim) == 2
