@@ -41,7 +41,6 @@ EQUIVALENT = {
     "_clear_side_rows/lock/for update (after is not null)": (
         "the delete waits for the same rows, and a sweep skips the others"
     ),
-    "_defer_group_unparks/clock/_now()": "records an extra group",
     "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
     "_has_late_jobs/comparison/(j.run_at, j.id) >= (greatest(p.bucket, m.tail), 0)": (
         "no job has the id 0"
