@@ -112,8 +112,7 @@ def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Itera
 def pgq_database(pgq_server: str, pgq_template: str) -> Iterator[str]:
     """The URI of a new database with the schema, dropped after the test.
 
-    Until then, a client that would connect to another database because of PGQ_DSN or libpq's
-    variables raises InvalidState, also in a process that the test starts.
+    See `pgq_sql.testing` for the connections that are rejected meanwhile.
     """
     from pgq_sql._db._test_guard import activated
     from pgq_sql.testing import _servers

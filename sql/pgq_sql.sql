@@ -894,7 +894,7 @@ set local pgq_install.other_functions = '{
 "_whole_trees(bigint[])", "_withdraw(bigint)", "_writes_left()"}';
 
 set local pgq_install.added_relations = '{
-{access_grant,5e3be9e588478a480c2330903f045044}, {all_jobs,1f64de857312e67b87aa4fcdfdbce38d},
+{access_grant,5e3be9e588478a480c2330903f045044}, {all_jobs,d26b25de8f65aa0f1afa0c1cc22df6bd},
 {attempt_start,82e3ca0688cd583c70d768bb44291c7a}, {claimed_job,281c85faa71cc4e19771f50b1ed4c9b7},
 {crash_count,8f205700269753039747ae98f0f414ea}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
 {dead_job,7b9ef13b0d61165bc0c7717cc0895e5c}, {dead_jobs,06fc5fbdbcc954ba0087025a0688d43d},
@@ -18339,8 +18339,8 @@ Returns false if the group was already paused for at least as long, or if `until
 Arguments:
   queue: The name of the queue.
   group_key: The group, 1 to 1000 bytes. It need not have jobs.
-  until: When the pause ends: at most 9007199254740 ms from now, or `infinity`.
-  duration: How long the pause lasts, 0 to 9007199254740 ms.
+  until: As in `pause_queue_until`.
+  duration: As in `pause_queue_until`.
 
 Errors: JQ001, 22023.
 
@@ -23330,8 +23330,8 @@ dedup key. The outbox's `max_payload` applies to the payload, headers and option
 Arguments:
   outbox: The name of the local queue, which must have the policy `standard`.
   queue: The name of the queue on the other server.
-  payload: The payload of the job, as in `enqueue`.
-  headers: The headers of the job, as in `enqueue`.
+  payload: As in `enqueue`.
+  headers: As in `enqueue`.
   options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
     `depends_on` and `on_dead`. A `delay` counts from this call. Dedup windows, and the `expires_in`
     of a job that is due, count from the delivery.
@@ -26448,7 +26448,8 @@ select
 from done_jobs;
 
 comment on view all_jobs is
-  'Live, dead and done jobs. Columns that do not apply to a job are null.';
+  'Live, dead and done jobs. Columns that do not apply to a job are null, as are the '
+  'visibility_timeout and the retry_ columns of a done job.';
 comment on column all_jobs.job_id is 'Job id.';
 comment on column all_jobs.queue is 'Queue name.';
 comment on column all_jobs.state is
@@ -26463,14 +26464,14 @@ comment on column all_jobs.token is 'Fencing token of the latest claim.';
 comment on column all_jobs.worker is 'Worker name of the latest claim.';
 comment on column all_jobs.lease_until is 'When the lease expires; null if not claimed.';
 comment on column all_jobs.last_error is 'Error of the last failed attempt.';
-comment on column all_jobs.visibility_timeout is 'Lease duration; null if done.';
+comment on column all_jobs.visibility_timeout is 'Lease duration.';
 comment on column all_jobs.retry_backoff is
-  'Backoff type: fixed, linear or exponential; null if done.';
-comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff; null if done.';
-comment on column all_jobs.retry_delay is 'Delay before the first retry; null if done.';
-comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter; null if done.';
+  'Backoff type: fixed, linear or exponential.';
+comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff.';
+comment on column all_jobs.retry_delay is 'Delay before the first retry.';
+comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter.';
 comment on column all_jobs.retry_jitter is
-  'Range of the random factor applied to retry delays; null if done.';
+  'Range of the random factor applied to retry delays.';
 comment on column all_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
 comment on column all_jobs.group_key is 'Group key; null if none.';
 comment on column all_jobs.parent_id is 'Id of the parent job; null if none.';
@@ -27722,11 +27723,11 @@ whose enqueue fails is retried every minute, and the view `schedules` shows `las
 Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
-  cron: A cron expression, as in `next_runs`.
+  cron: As in `next_runs`.
   every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
     use `cron` for those. A call that repeats the stored interval in months only warns.
   payload: The payload of each job, any JSON value.
-  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  timezone: As in `next_runs`.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
     `one`.
   misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
@@ -29213,7 +29214,7 @@ end
 $$;
 
 comment on function get_steps is $comment$
-Returns the steps, waits and signals of a job, oldest first.
+Returns the steps, waits and signals of a live, dead or done job, oldest first.
 
 `outcome` depends on `kind`:
 
@@ -29227,7 +29228,7 @@ or a signal is delivered. Of several signals, `signal` is the one that ended the
 first. `get_waits` lists them all.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -29267,13 +29268,13 @@ end
 $$;
 
 comment on function get_waits is $comment$
-Returns the waits and sleeps of a job, oldest first.
+Returns the waits and sleeps of a live, dead or done job, oldest first.
 
 `outcome` is `waiting`, `signalled` or `timed out`. `signals` has all signals that can end the wait.
 `sleep` says whether it began with the option `sleep` of `wait_for_any`.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -29618,8 +29619,8 @@ Returns the job's id, or null if there is no such job, and the outcome as in `si
 Arguments:
   queue: The name of the job's queue.
   external_id: The option `external_id` with which the job was enqueued.
-  name: The name of the signal, 1 to 200 bytes.
-  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+  name: As in `signal`.
+  value: As in `signal`.
 
 Errors: JQ001, 22023, JQ007, JQ008.
 
@@ -29758,7 +29759,7 @@ A wait that has begun ignores `signals`, `timeout`, `until` and the option `slee
 Arguments:
   job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
-  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  name: As in `wait_for`.
   signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
   timeout: How long from now the wait times out. Null means at `until`.
   until: When the wait times out, which may be in the past. It excludes `timeout`. If both are null,
@@ -33106,12 +33107,12 @@ end
 $$;
 
 comment on function get_progress is $comment$
-Returns the progress that `heartbeat` last stored for a job, in any attempt.
+Returns the progress that `heartbeat` last stored for a live, dead or done job, in any attempt.
 
 Returns null if there is none or the job does not exist.
 
 Arguments:
-  job_id: A live, dead or retained job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -33222,12 +33223,12 @@ end
 $$;
 
 comment on function get_retry_state is $comment$
-Returns what `save_retry_state` has stored for a job, or no row.
+Returns what `save_retry_state` has stored for a live, dead or done job, or no row.
 
 `failures` is the number of the latest retries that had an error.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -35509,9 +35510,8 @@ $$;
 comment on function estimate_jobs is $comment$
 Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
-It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
-is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
-pages together.
+It can miss a kind of job that is below 1% of the live jobs, the dead jobs or history. It returns no
+rows if the tables that it would read have at most 1,000 pages together.
 
 `large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
 count exactly. A queue's history is ranked separately, after the other jobs of all queues.
@@ -35549,15 +35549,12 @@ comment on function find_jobs is $comment$
 Returns a page of the rows of `all_jobs` that match a filter, in id order.
 
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
-"Filters" in the manual describes the keys: `queue`, `state`, `task`, `needs_task`, `arguments`,
-`any_argument`, `payload_has`, `headers_has`, `error_has`, `error_pattern`, `reason`, `ids`,
-`parent_id`, `external_id`, `dedup_key`, `group_key`, `worker`, `older_than`, `newer_than` and
-`ended_within`.
+"Filters" in the manual describes the keys.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
 Arguments:
-  filter: A JSON object with any of the keys above.
+  filter: A JSON object with any of those keys.
   after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
     lesser ones in descending order.
   n: The maximum number of rows, at least 0.
@@ -35708,8 +35705,8 @@ A job's task is its header `task`. Each queue has rows for up to 200 tasks, thos
 failures and then the most jobs. One row with a null `task` sums its other jobs, including those
 whose task name is missing or has more than 200 characters.
 
-`queued`, `running`, `retrying` and `dead` count the stored jobs. `queued` counts all live jobs that
-are not running, so it includes `retrying`. A dead letter is a live job of its dead-letter queue.
+`queued`, `running`, `retrying` and `dead` count the stored jobs. A dead letter is a live job of its
+dead-letter queue.
 
 `completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
 `failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
@@ -36756,7 +36753,7 @@ $$;
 comment on function grant_access is $comment$
 Grants a capability to a role.
 
-A role may have several capabilities. Only the owner of the schema may call this function.
+A role may have several capabilities.
 
 This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
 `USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was
@@ -36811,12 +36808,12 @@ $$;
 comment on function revoke_access is $comment$
 Revokes a capability from a role.
 
-Does nothing if the role does not have it. Only the owner of the schema may call this function.
+Does nothing if the role does not have it.
 The role also loses a direct grant of the capability's views, unless it can read the table `job`.
 
 Arguments:
-  role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer`, `worker`, `observer`, `control` or `admin`.
+  role: As in `grant_access`.
+  capability: As in `grant_access`.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -38751,12 +38748,12 @@ end
 $$;
 
 comment on function cancel_tree is $comment$
-Cancels all live jobs of a tree, including running ones.
+Cancels all live jobs of the tree that contains a live job, including running ones.
 
 Returns the number of jobs cancelled, or 0 if there is no such live job.
 
 Arguments:
-  job_id: Any live job of the tree.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38892,8 +38889,7 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 does. Those get the outcome `restored`, even if they are held for another failed job. The result
 lists about 1,000 of them, and omits those that are left to maintenance.
 
-`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
-jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+`restore` does what `restore_job` does. It lists about 1,000 of the jobs that return with a job.
 
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
@@ -38904,8 +38900,7 @@ begin with `+` alone. The search may then pause: the call changes nothing, and r
 has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
 where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
 
-`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
-queue, and keeps their own settings. It selects only jobs that have older settings.
+"Filters" in the manual has the jobs that each action selects, and its outcomes.
 
 A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
 cursor that selects one id.
@@ -40927,7 +40922,7 @@ Restores the privileges and the installation record after a restore or `TRUNCATE
 It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
 all others on the queue's objects except read privileges. If the record of the release is missing,
 it records the functions as they are now. It changes no job, queue, index or function, and can be
-called at any time. Only the owner of the schema may call it.
+called at any time.
 
 Also call it after you load a data-only dump into a new installation. That dump must exclude the
 tables `alembic_version` and `routine`.
@@ -50753,7 +50748,7 @@ seconds, unless the queue is paused. The commit of that transaction may send no 
 poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
 
 Arguments:
-  queues: Queue names, and patterns in which `*` stands for any characters.
+  queues: As in `poll_queues`.
 
 Errors: 22023.
 
@@ -52515,9 +52510,9 @@ job counts towards the group's limit and rate. Jobs without a group are batched 
 
 Arguments:
   queue: The name of the queue.
-  worker: A label of 1 to 200 bytes, as in `claim`.
+  worker: As in `claim`.
   n: The maximum number of jobs. Null or a value below 1 claims none.
-  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+  visibility_timeout: As in `claim`.
 
 Errors: JQ001, 22023; 25001 above READ COMMITTED.
 

@@ -4,6 +4,7 @@ That file has the general part of the page, followed by a section of notes for e
 needs one. The generator replaces or consumes the lines that start with `@`:
 
 * `@commands`, `@common` and `@flags` are the tables of commands and of shared options.
+* `@arguments` is the list of the arguments that several commands share.
 * `@filters` is the list of the options that make up a filter.
 * `@option FLAG TEXT` adds text to the description of an option in the same section.
 * `@like COMMAND` refers to another command for the options that both have.
@@ -14,7 +15,8 @@ from __future__ import annotations
 import inspect
 import re
 import sys
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Any, get_args
 
@@ -35,6 +37,9 @@ then `make reference`. -->
 METAVARS = {float: "FLOAT", int: "INTEGER", Path: "PATH"}
 """The placeholder for an option that declares none, by its type. Other options take TEXT."""
 
+MIN_COMMON = 3
+"""An argument that this many commands describe alike is described once."""
+
 Options = dict[str, tuple[str, str]]
 """The spelling and the description of each option, by its first flag."""
 
@@ -54,7 +59,12 @@ def render(notes: str) -> str:
     if unknown := sections.keys() - commands.keys():
         raise ValueError(f"there are notes for unknown commands: {', '.join(sorted(unknown))}")
 
+    counts = Counter(line for command in commands.values() for line in _argument_lines(command))
+    # QUEUE is not among them, because its meaning differs between commands.
+    arguments = [line for line, n in counts.items() if n >= MIN_COMMON and "`QUEUE`" not in line]
+
     general = general.replace("@commands", _index(commands))
+    general = general.replace("@arguments", "\n".join(arguments))
     general = general.replace("@filters", ", ".join(spelling for spelling, _ in filters.values()))
     for directive, shared in (("@common", common), ("@flags", flags)):
         block = re.search(rf"^{directive}\n(?:@option .*\n)*", general, re.MULTILINE)
@@ -67,7 +77,8 @@ def render(notes: str) -> str:
         own = _without(options[name], common)
         if any(one.name == QUEUE_OPTION for one in command.params):
             del own["--queue"]  # the general part describes it
-        blocks += [f"{'###' if ' ' in name else '##'} {name}", *_introduction(name, command)]
+        blocks.append(f"{'###' if ' ' in name else '##'} {name}")
+        blocks += _introduction(name, command, arguments)
         takes = ["a [filter](#filters)"] if _without(own, filters) != own else []
         takes += [f"[`{flag}`](#all-commands)" for flag in flags if own.get(flag) == flags[flag]]
         own = _without(own, filters | flags)
@@ -100,19 +111,33 @@ def _index(commands: dict[str, Any]) -> str:
     return "\n".join(["| Purpose | Commands |", "|---|---|", *rows])
 
 
-def _introduction(name: str, command: Any) -> Iterator[str]:
+def _introduction(name: str, command: Any, common: Collection[str]) -> Iterator[str]:
     """Yield a command's description, and then its usage if it has arguments."""
     yield inspect.cleandoc(command.help)
-    words, lines = [f"pgq {name}"], []
-    for one in command.params:
-        if one.param_type_name == "argument":
-            label = (one.metavar or one.name.upper()).rstrip(".")
-            words.append((label if one.required else f"[{label}]") + "..." * (one.nargs == -1))
-            # A help text such as "Queue name." would only repeat the label.
-            if not re.fullmatch(r"\w+ (name|id)s?\.", one.help):
-                lines.append(f"* `{label}`: {_description(one)}")
-    if len(words) > 1:
-        yield from (f"`{' '.join(words)}`", "\n".join(lines))
+    words = [
+        (label if one.required else f"[{label}]") + "..." * (one.nargs == -1)
+        for label, one in _arguments(command).items()
+    ]
+    if words:
+        yield f"`pgq {name} {' '.join(words)}`"
+        yield "\n".join(line for line in _argument_lines(command) if line not in common)
+
+
+def _arguments(command: Any) -> dict[str, Any]:
+    return {
+        (one.metavar or one.name.upper()).rstrip("."): one
+        for one in command.params
+        if one.param_type_name == "argument"
+    }
+
+
+def _argument_lines(command: Any) -> list[str]:
+    """Return a list item for each argument, unless its help only repeats the label."""
+    return [
+        f"* `{label}`: {_description(one)}"
+        for label, one in _arguments(command).items()
+        if not re.fullmatch(r"\w+ (name|id)s?\.|Names? of (the limit|limits)\.", one.help)
+    ]
 
 
 def _options(command: Any) -> Options:

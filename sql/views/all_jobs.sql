@@ -100,7 +100,8 @@ select
 from done_jobs;
 
 comment on view all_jobs is
-  'Live, dead and done jobs. Columns that do not apply to a job are null.';
+  'Live, dead and done jobs. Columns that do not apply to a job are null, as are the '
+  'visibility_timeout and the retry_ columns of a done job.';
 comment on column all_jobs.job_id is 'Job id.';
 comment on column all_jobs.queue is 'Queue name.';
 comment on column all_jobs.state is
@@ -115,14 +116,14 @@ comment on column all_jobs.token is 'Fencing token of the latest claim.';
 comment on column all_jobs.worker is 'Worker name of the latest claim.';
 comment on column all_jobs.lease_until is 'When the lease expires; null if not claimed.';
 comment on column all_jobs.last_error is 'Error of the last failed attempt.';
-comment on column all_jobs.visibility_timeout is 'Lease duration; null if done.';
+comment on column all_jobs.visibility_timeout is 'Lease duration.';
 comment on column all_jobs.retry_backoff is
-  'Backoff type: fixed, linear or exponential; null if done.';
-comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff; null if done.';
-comment on column all_jobs.retry_delay is 'Delay before the first retry; null if done.';
-comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter; null if done.';
+  'Backoff type: fixed, linear or exponential.';
+comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff.';
+comment on column all_jobs.retry_delay is 'Delay before the first retry.';
+comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter.';
 comment on column all_jobs.retry_jitter is
-  'Range of the random factor applied to retry delays; null if done.';
+  'Range of the random factor applied to retry delays.';
 comment on column all_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
 comment on column all_jobs.group_key is 'Group key; null if none.';
 comment on column all_jobs.parent_id is 'Id of the parent job; null if none.';

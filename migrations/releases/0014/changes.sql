@@ -13590,6 +13590,22 @@ Example:
   select queue, detail from pgq_sql.backlog_limits() where reason = 'rate limit';
 $comment$;
 
+comment on function cancel_tree is $comment$
+Cancels all live jobs of the tree that contains a live job, including running ones.
+
+Returns the number of jobs cancelled, or 0 if there is no such live job.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.cancel_tree(job_id => 2);
+  -- 2
+$comment$;
+
 comment on function change_jobs is $comment$
 Applies an action to the next batch of the jobs that match a filter.
 
@@ -13600,8 +13616,7 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 does. Those get the outcome `restored`, even if they are held for another failed job. The result
 lists about 1,000 of them, and omits those that are left to maintenance.
 
-`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
-jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+`restore` does what `restore_job` does. It lists about 1,000 of the jobs that return with a job.
 
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
@@ -13612,8 +13627,7 @@ begin with `+` alone. The search may then pause: the call changes nothing, and r
 has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
 where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
 
-`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
-queue, and keeps their own settings. It selects only jobs that have older settings.
+"Filters" in the manual has the jobs that each action selects, and its outcomes.
 
 A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
 cursor that selects one id.
@@ -13730,9 +13744,9 @@ job counts towards the group's limit and rate. Jobs without a group are batched 
 
 Arguments:
   queue: The name of the queue.
-  worker: A label of 1 to 200 bytes, as in `claim`.
+  worker: As in `claim`.
   n: The maximum number of jobs. Null or a value below 1 claims none.
-  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+  visibility_timeout: As in `claim`.
 
 Errors: JQ001, 22023; 25001 above READ COMMITTED.
 
@@ -14672,6 +14686,33 @@ begin
 end
 $$;
 
+comment on function enqueue_outbox is $comment$
+Stores a job for a queue on another server in a local queue, in the caller's transaction.
+
+Returns the id of the job in the outbox. A forwarder claims that job and passes its payload to
+`deliver_outbox` on the other server. It acks after that call has committed.
+
+Ungrouped jobs can be reordered, unless they have the same priority and replace or debounce the same
+dedup key. The outbox's `max_payload` applies to the payload, headers and options together.
+
+Arguments:
+  outbox: The name of the local queue, which must have the policy `standard`.
+  queue: The name of the queue on the other server.
+  payload: As in `enqueue`.
+  headers: As in `enqueue`.
+  options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
+    `depends_on` and `on_dead`. A `delay` counts from this call. Dedup windows, and the `expires_in`
+    of a job that is due, count from the delivery.
+
+Errors: JQ001 (no such outbox), JQ004 (the outbox has a policy), JQ005, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('outbox');
+  select pgq_sql.enqueue_outbox(
+    outbox => 'outbox', queue => 'invoices', payload => '{"order": 7}',
+    options => '{"priority": 5, "delay": "1 hour"}');
+$comment$;
+
 create or replace function enqueue_tree(
   tree jsonb,
   max_jobs integer default 10000,
@@ -14758,6 +14799,23 @@ begin
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 end
 $$;
+
+comment on function estimate_jobs is $comment$
+Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
+
+It can miss a kind of job that is below 1% of the live jobs, the dead jobs or history. It returns no
+rows if the tables that it would read have at most 1,000 pages together.
+
+`large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
+count exactly. A queue's history is ranked separately, after the other jobs of all queues.
+
+Arguments:
+  history: Whether to include done and cancelled jobs. Null means false.
+
+Example:
+  select count(*) from pgq_sql.estimate_jobs();
+  -- 0
+$comment$;
 
 create or replace function explain_job(job_id bigint)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
@@ -15050,6 +15108,43 @@ begin
 end
 $$;
 
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+"Filters" in the manual describes the keys.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of those keys.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
+$comment$;
+
+comment on function get_progress is $comment$
+Returns the progress that `heartbeat` last stored for a live, dead or done job, in any attempt.
+
+Returns null if there is none or the job does not exist.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.heartbeat(job_id => 1, token => 1, progress => '{"sent": 40}');
+  select pgq_sql.get_progress(job_id => 1);
+  -- {"sent": 40}
+$comment$;
+
 create or replace function get_queue_limits(queues text[])
 returns table (queue text, rate_limit integer, group_rate_limit integer, limits text[])
 language plpgsql
@@ -15116,6 +15211,22 @@ begin
 end
 $$;
 
+comment on function get_retry_state is $comment$
+Returns what `save_retry_state` has stored for a live, dead or done job, or no row.
+
+`failures` is the number of the latest retries that had an error.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_retry_state(job_id => 1, token => 1, retries => 1, error => 'timeout');
+  select retries, failures from pgq_sql.get_retry_state(job_id => 1);
+  -- 1 | 1
+$comment$;
+
 create or replace function get_step_failures(job_id bigint)
 returns table (
   name text,
@@ -15157,6 +15268,72 @@ begin
   order by f.failed_at, f.name;
 end
 $$;
+
+comment on function get_steps is $comment$
+Returns the steps, waits and signals of a live, dead or done job, oldest first.
+
+`outcome` depends on `kind`:
+
+* A `step` is `saved`.
+* A `failure` is a step that has `failed` for good. Its `value` is as in `fail_step`.
+* A `wait` is `waiting`, `signalled` or `timed out`. A signalled wait has the `value` of its signal.
+* A `signal` is `stored` or `delivered`.
+
+The columns `signal` and `deadline` are set only for a wait. `ended_at` is set once a wait has ended
+or a signal is delivered. Of several signals, `signal` is the one that ended the wait, or else the
+first. `get_waits` lists them all.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_step(job_id => 1, token => 1, name => 'render', value => '"Hello"');
+  select kind, name, outcome, value from pgq_sql.get_steps(job_id => 1);
+  -- step | render | saved | "Hello"
+$comment$;
+
+comment on function get_waits is $comment$
+Returns the waits and sleeps of a live, dead or done job, oldest first.
+
+`outcome` is `waiting`, `signalled` or `timed out`. `signals` has all signals that can end the wait.
+`sleep` says whether it began with the option `sleep` of `wait_for_any`.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
+  select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
+  -- review | waiting | 2
+$comment$;
+
+comment on function grant_access is $comment$
+Grants a capability to a role.
+
+A role may have several capabilities.
+
+This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
+`USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was
+granted all functions. The two functions also revoke `CREATE` on the schema, with a warning.
+
+After you rename a role, grant again: a dump without privileges identifies roles by name.
+
+Arguments:
+  role: An existing role other than the owner. The name is case-sensitive.
+  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect),
+    `control` (change single jobs; pause and resume groups and queues) or `admin`
+    (manage queues, jobs and dead letters; sweep; inspect).
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
+$comment$;
 
 create or replace function import_jobs(lines text[], options jsonb default '{}')
 returns table (item text, count bigint)
@@ -15453,6 +15630,29 @@ Example:
   -- 0.13.0
 $comment$;
 
+comment on function pause_group is $comment$
+Pauses one group, so that claims return none of its jobs.
+
+Pass at most one of `until` and `duration`. Without either, the pause lasts until `resume_group`.
+The call never shortens an existing pause. Running jobs and `enqueue` are not affected.
+
+Claims make the first job of a paused or rate-limited group `scheduled`, and the others `waiting`.
+
+Returns false if the group was already paused for at least as long, or if `until` has passed.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group, 1 to 1000 bytes. It need not have jobs.
+  until: As in `pause_queue_until`.
+  duration: As in `pause_queue_until`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_group('emails', 'customer-7', duration => '10 min');
+  -- t
+$comment$;
+
 create or replace function pause_limit(name text, duration interval default null)
 returns boolean
 language plpgsql
@@ -15547,6 +15747,23 @@ Example:
   select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
   select pgq_sql.pause_limits('{llm/requests,llm/tokens}', '20 seconds');
   -- t
+$comment$;
+
+comment on function poll_queues_expecting_commits is $comment$
+Returns the rows of `poll_queues`, with a shorter wait for queues that have an open producer.
+
+While another transaction that has enqueued to a queue is open, the queue's `due_in` is at most 0.5
+seconds, unless the queue is paused. The commit of that transaction may send no notification, so
+poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
+
+Arguments:
+  queues: As in `poll_queues`.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.poll_queues_expecting_commits(queues => array['email*', 'reports']);
+  -- 1 | emails | 00:00:00
 $comment$;
 
 create or replace function preview_cancel(job_ids bigint[])
@@ -15731,6 +15948,23 @@ begin
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
+
+comment on function repair is $comment$
+Restores the privileges and the installation record after a restore or `TRUNCATE`.
+
+It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
+all others on the queue's objects except read privileges. If the record of the release is missing,
+it records the functions as they are now. It changes no job, queue, index or function, and can be
+called at any time.
+
+Also call it after you load a data-only dump into a new installation. That dump must exclude the
+tables `alembic_version` and `routine`.
+
+Errors: 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.repair();
+$comment$;
 
 create or replace function report_schedules(
   instance text,
@@ -16109,6 +16343,24 @@ begin
 end
 $$;
 
+comment on function revoke_access is $comment$
+Revokes a capability from a role.
+
+Does nothing if the role does not have it.
+The role also loses a direct grant of the capability's views, unless it can read the table `job`.
+
+Arguments:
+  role: As in `grant_access`.
+  capability: As in `grant_access`.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
+  select pgq_sql.revoke_access('reporting', 'observer');
+$comment$;
+
 create or replace function schedule(
   name text,
   queue text,
@@ -16176,6 +16428,60 @@ begin
   return _store_schedule(checked.given, checked.options, null);
 end
 $$;
+
+comment on function schedule is $comment$
+Creates or replaces a named schedule that enqueues a job at each tick.
+
+Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
+omitted arguments return to their defaults, and a pause is kept, except that of `import_jobs`.
+
+The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
+`retry_jitter`, null means the queue's setting.
+
+A schedule is *frequent* at a tick if the next tick is less than an hour later, and `misfire` is not
+`all`. That tick's job has at most 5 attempts, unless the schedule sets `max_attempts` or
+`retry_for`. If the queue keeps dead jobs forever, the job's `keep_dead` defaults to 14 days.
+
+Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
+whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
+
+Arguments:
+  name: The name of the schedule, 1 to 200 bytes.
+  queue: The queue that receives the jobs.
+  cron: As in `next_runs`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
+    use `cron` for those. A call that repeats the stored interval in months only warns.
+  payload: The payload of each job, any JSON value.
+  timezone: As in `next_runs`.
+  misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
+    `one`.
+  misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
+    min with `skip`, and otherwise no limit.
+  overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
+    `allow`.
+  priority: -32768 to 32767. Higher runs first. Null means 0.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
+  group_key: The group of each job, 1 to 1000 bytes. Null means none.
+  dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
+  headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
+    (the time).
+  options: The options of `enqueue`, except `external_id`, `dedup_aligned` and `dedup_offset`.
+
+Errors: JQ001, JQ005, JQ007, 22023; 40001 above READ COMMITTED if the schedule changed concurrently.
+
+Example:
+  select pgq_sql.schedule(
+    'digest', 'emails', cron => '0 8 * * mon-fri', timezone => 'Europe/Berlin',
+    payload => '{"template": "digest"}', overlap => 'skip');
+  -- t
+$comment$;
 
 create or replace function schema_version()
 returns text
@@ -16578,6 +16884,26 @@ Example:
   -- {acked,claimed} | {1,2}
 $comment$;
 
+comment on function signal_by_external_id is $comment$
+Sends a signal to the job that has an external id.
+
+Returns the job's id, or null if there is no such job, and the outcome as in `signal`.
+
+Arguments:
+  queue: The name of the job's queue.
+  external_id: The option `external_id` with which the job was enqueued.
+  name: As in `signal`.
+  value: As in `signal`.
+
+Errors: JQ001, 22023, JQ007, JQ008.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-7"}');
+  select outcome from pgq_sql.signal_by_external_id(
+    queue => 'emails', external_id => 'order-7', name => 'approved');
+  -- stored
+$comment$;
+
 create or replace function stall_metrics()
 returns table (queue text, kind text, duration interval)
 language plpgsql
@@ -16707,6 +17033,36 @@ begin
 end
 $$;
 
+comment on function task_stats is $comment$
+Returns the job counts and the recent activity of each task, ordered by queue and task.
+
+A job's task is its header `task`. Each queue has rows for up to 200 tasks, those with the most
+failures and then the most jobs. One row with a null `task` sums its other jobs, including those
+whose task name is missing or has more than 200 characters.
+
+`queued`, `running`, `retrying` and `dead` count the stored jobs. A dead letter is a live job of its
+dead-letter queue.
+
+`completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
+`failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
+times are those of handler calls. A batch is one call for each task in it. Both are null if no call
+was reported. Otherwise `max_run` includes the running jobs, up to 1,000 of each priority.
+
+Arguments:
+  queue: The name of the queue. Null means all queues.
+  period: The time that the reported figures cover, which ends with the current minute. Whole
+    minutes, from 1 minute to 1 hour.
+  bound: How many jobs to read, as in `queue_stats`. At least 1. At this limit, `exact` is false in
+    the rows of the queue, their counts of stored jobs are lower bounds, and tasks can be missing.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', headers => '{"task": "send"}');
+  select queued, dead from pgq_sql.task_stats('emails') where task = 'send';
+  -- 1 | 0
+$comment$;
+
 create or replace function unschedule(name text)
 returns boolean
 language plpgsql
@@ -16744,6 +17100,40 @@ Example:
   -- t
 $comment$;
 
+comment on function wait_for_any is $comment$
+Returns the first of several signals of a running job, or releases the job until one arrives.
+
+`outcome` is as in `wait_for`. If it is `signalled`, `signal` is the name of the signal that ended
+the wait. Of several stored signals the earliest wins, and the others stay available to other waits.
+
+A wait that has begun ignores `signals`, `timeout`, `until` and the option `sleep`.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  name: As in `wait_for`.
+  signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
+  timeout: How long from now the wait times out. Null means at `until`.
+  until: When the wait times out, which may be in the past. It excludes `timeout`. If both are null,
+    the wait has no deadline.
+  options: A JSON object with the keys below.
+
+Options:
+  sleep: If true, the wait is shown as a sleep. Its signals still end it early.
+  release: If false, the job keeps its lease, and the outcome is `pending` instead of `waiting`.
+  beside: An array of the names of other waits of the job that have begun. The released job also
+    runs again as soon as one of those can end. The call does not end them, and ignores those that
+    have ended.
+
+Errors: 22023, JQ004 (the name belongs to a step), JQ005, JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.signal(job_id => 1, name => 'rejected', value => '"too late"');
+  select outcome, signal, value from pgq_sql.wait_for_any(
+    job_id => 1, token => 1, name => 'review', signals => '{approved,rejected}');
+  -- signalled | rejected | "too late"
+$comment$;
+
 comment on sequence task_options_from is
   'apply_task_options skips the jobs and schedules from before this time. Written by the upgrade.';
 
@@ -16769,6 +17159,24 @@ comment on type limit_place is 'The place of a queue in the line of a named limi
 comment on column all_jobs.reason is
   'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
   'or queue dropped.';
+
+comment on column all_jobs.retry_backoff is
+  'Backoff type: fixed, linear or exponential.';
+
+comment on column all_jobs.retry_delay is 'Delay before the first retry.';
+
+comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff.';
+
+comment on column all_jobs.retry_jitter is
+  'Range of the random factor applied to retry delays.';
+
+comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter.';
+
+comment on column all_jobs.visibility_timeout is 'Lease duration.';
+
+comment on view all_jobs is
+  'Live, dead and done jobs. Columns that do not apply to a job are null, as are the '
+  'visibility_timeout and the retry_ columns of a done job.';
 
 comment on column dead_job.reason is
   'failed, max attempts exceeded, max crashes reached, expired, parent died or queue dropped.';

@@ -35,7 +35,7 @@ $$;
 comment on function grant_access is $comment$
 Grants a capability to a role.
 
-A role may have several capabilities. Only the owner of the schema may call this function.
+A role may have several capabilities.
 
 This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
 `USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was

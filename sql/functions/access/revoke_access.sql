@@ -32,12 +32,12 @@ $$;
 comment on function revoke_access is $comment$
 Revokes a capability from a role.
 
-Does nothing if the role does not have it. Only the owner of the schema may call this function.
+Does nothing if the role does not have it.
 The role also loses a direct grant of the capability's views, unless it can read the table `job`.
 
 Arguments:
-  role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer`, `worker`, `observer`, `control` or `admin`.
+  role: As in `grant_access`.
+  capability: As in `grant_access`.
 
 Errors: 22023; 25001 above READ COMMITTED.
 

@@ -34,9 +34,9 @@ job counts towards the group's limit and rate. Jobs without a group are batched 
 
 Arguments:
   queue: The name of the queue.
-  worker: A label of 1 to 200 bytes, as in `claim`.
+  worker: As in `claim`.
   n: The maximum number of jobs. Null or a value below 1 claims none.
-  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+  visibility_timeout: As in `claim`.
 
 Errors: JQ001, 22023; 25001 above READ COMMITTED.
 

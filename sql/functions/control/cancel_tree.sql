@@ -27,12 +27,12 @@ end
 $$;
 
 comment on function cancel_tree is $comment$
-Cancels all live jobs of a tree, including running ones.
+Cancels all live jobs of the tree that contains a live job, including running ones.
 
 Returns the number of jobs cancelled, or 0 if there is no such live job.
 
 Arguments:
-  job_id: Any live job of the tree.
+  job_id: The id of the job.
 
 Errors: 22023.
 

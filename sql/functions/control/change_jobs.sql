@@ -124,8 +124,7 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 does. Those get the outcome `restored`, even if they are held for another failed job. The result
 lists about 1,000 of them, and omits those that are left to maintenance.
 
-`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
-jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+`restore` does what `restore_job` does. It lists about 1,000 of the jobs that return with a job.
 
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
@@ -136,8 +135,7 @@ begin with `+` alone. The search may then pause: the call changes nothing, and r
 has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
 where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
 
-`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
-queue, and keeps their own settings. It selects only jobs that have older settings.
+"Filters" in the manual has the jobs that each action selects, and its outcomes.
 
 A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
 cursor that selects one id.

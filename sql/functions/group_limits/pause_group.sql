@@ -48,8 +48,8 @@ Returns false if the group was already paused for at least as long, or if `until
 Arguments:
   queue: The name of the queue.
   group_key: The group, 1 to 1000 bytes. It need not have jobs.
-  until: When the pause ends: at most 9007199254740 ms from now, or `infinity`.
-  duration: How long the pause lasts, 0 to 9007199254740 ms.
+  until: As in `pause_queue_until`.
+  duration: As in `pause_queue_until`.
 
 Errors: JQ001, 22023.
 

@@ -25,7 +25,7 @@ seconds, unless the queue is paused. The commit of that transaction may send no 
 poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
 
 Arguments:
-  queues: Queue names, and patterns in which `*` stands for any characters.
+  queues: As in `poll_queues`.
 
 Errors: 22023.
 

@@ -15,12 +15,12 @@ end
 $$;
 
 comment on function get_progress is $comment$
-Returns the progress that `heartbeat` last stored for a job, in any attempt.
+Returns the progress that `heartbeat` last stored for a live, dead or done job, in any attempt.
 
 Returns null if there is none or the job does not exist.
 
 Arguments:
-  job_id: A live, dead or retained job.
+  job_id: The id of the job.
 
 Errors: 22023.
 

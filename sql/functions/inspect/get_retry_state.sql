@@ -27,12 +27,12 @@ end
 $$;
 
 comment on function get_retry_state is $comment$
-Returns what `save_retry_state` has stored for a job, or no row.
+Returns what `save_retry_state` has stored for a live, dead or done job, or no row.
 
 `failures` is the number of the latest retries that had an error.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 

@@ -31,7 +31,7 @@ Restores the privileges and the installation record after a restore or `TRUNCATE
 It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
 all others on the queue's objects except read privileges. If the record of the release is missing,
 it records the functions as they are now. It changes no job, queue, index or function, and can be
-called at any time. Only the owner of the schema may call it.
+called at any time.
 
 Also call it after you load a data-only dump into a new installation. That dump must exclude the
 tables `alembic_version` and `routine`.

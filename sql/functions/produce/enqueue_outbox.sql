@@ -76,8 +76,8 @@ dedup key. The outbox's `max_payload` applies to the payload, headers and option
 Arguments:
   outbox: The name of the local queue, which must have the policy `standard`.
   queue: The name of the queue on the other server.
-  payload: The payload of the job, as in `enqueue`.
-  headers: The headers of the job, as in `enqueue`.
+  payload: As in `enqueue`.
+  headers: As in `enqueue`.
   options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
     `depends_on` and `on_dead`. A `delay` counts from this call. Dedup windows, and the `expires_in`
     of a job that is due, count from the delivery.

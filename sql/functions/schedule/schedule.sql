@@ -89,11 +89,11 @@ whose enqueue fails is retried every minute, and the view `schedules` shows `las
 Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
-  cron: A cron expression, as in `next_runs`.
+  cron: As in `next_runs`.
   every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
     use `cron` for those. A call that repeats the stored interval in months only warns.
   payload: The payload of each job, any JSON value.
-  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  timezone: As in `next_runs`.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
     `one`.
   misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2

@@ -72,9 +72,8 @@ $$;
 comment on function estimate_jobs is $comment$
 Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
-It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
-is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
-pages together.
+It can miss a kind of job that is below 1% of the live jobs, the dead jobs or history. It returns no
+rows if the tables that it would read have at most 1,000 pages together.
 
 `large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
 count exactly. A queue's history is ranked separately, after the other jobs of all queues.

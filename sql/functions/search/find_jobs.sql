@@ -23,15 +23,12 @@ comment on function find_jobs is $comment$
 Returns a page of the rows of `all_jobs` that match a filter, in id order.
 
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
-"Filters" in the manual describes the keys: `queue`, `state`, `task`, `needs_task`, `arguments`,
-`any_argument`, `payload_has`, `headers_has`, `error_has`, `error_pattern`, `reason`, `ids`,
-`parent_id`, `external_id`, `dedup_key`, `group_key`, `worker`, `older_than`, `newer_than` and
-`ended_within`.
+"Filters" in the manual describes the keys.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
 Arguments:
-  filter: A JSON object with any of the keys above.
+  filter: A JSON object with any of those keys.
   after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
     lesser ones in descending order.
   n: The maximum number of rows, at least 0.

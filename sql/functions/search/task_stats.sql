@@ -89,8 +89,8 @@ A job's task is its header `task`. Each queue has rows for up to 200 tasks, thos
 failures and then the most jobs. One row with a null `task` sums its other jobs, including those
 whose task name is missing or has more than 200 characters.
 
-`queued`, `running`, `retrying` and `dead` count the stored jobs. `queued` counts all live jobs that
-are not running, so it includes `retrying`. A dead letter is a live job of its dead-letter queue.
+`queued`, `running`, `retrying` and `dead` count the stored jobs. A dead letter is a live job of its
+dead-letter queue.
 
 `completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
 `failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The

@@ -54,7 +54,7 @@ end
 $$;
 
 comment on function get_steps is $comment$
-Returns the steps, waits and signals of a job, oldest first.
+Returns the steps, waits and signals of a live, dead or done job, oldest first.
 
 `outcome` depends on `kind`:
 
@@ -68,7 +68,7 @@ or a signal is delivered. Of several signals, `signal` is the one that ended the
 first. `get_waits` lists them all.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 

@@ -28,13 +28,13 @@ end
 $$;
 
 comment on function get_waits is $comment$
-Returns the waits and sleeps of a job, oldest first.
+Returns the waits and sleeps of a live, dead or done job, oldest first.
 
 `outcome` is `waiting`, `signalled` or `timed out`. `signals` has all signals that can end the wait.
 `sleep` says whether it began with the option `sleep` of `wait_for_any`.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 

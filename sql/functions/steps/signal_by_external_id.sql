@@ -44,8 +44,8 @@ Returns the job's id, or null if there is no such job, and the outcome as in `si
 Arguments:
   queue: The name of the job's queue.
   external_id: The option `external_id` with which the job was enqueued.
-  name: The name of the signal, 1 to 200 bytes.
-  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+  name: As in `signal`.
+  value: As in `signal`.
 
 Errors: JQ001, 22023, JQ007, JQ008.
 

@@ -60,7 +60,7 @@ A wait that has begun ignores `signals`, `timeout`, `until` and the option `slee
 Arguments:
   job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
-  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  name: As in `wait_for`.
   signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
   timeout: How long from now the wait times out. Null means at `until`.
   until: When the wait times out, which may be in the past. It excludes `timeout`. If both are null,

@@ -226,10 +226,7 @@ class Controlling(BaseClient):
     async def subscribe(
         self, pattern: str, queue: str, *, conn: AsyncJoinable | None = None
     ) -> bool:
-        """Subscribe a queue to a topic pattern. Return False if it was already subscribed.
-
-        A pattern consists of dot-separated words. `*` matches one word and `#` matches any number.
-        """
+        """Subscribe a queue to a topic pattern. Return False if it was already subscribed."""
         changed: bool = await self._value(conn, "subscribe", pattern=pattern, queue=queue)
         return changed
 
@@ -243,10 +240,7 @@ class Controlling(BaseClient):
     async def set_remote_subscriptions(
         self, shard: int, patterns: Sequence[str], *, conn: AsyncJoinable | None = None
     ) -> None:
-        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`.
-
-        A router does this itself.
-        """
+        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`."""
         await self._value(conn, "set_remote_subscriptions", shard=shard, patterns=patterns)
 
     async def cancel(
@@ -262,12 +256,7 @@ class Controlling(BaseClient):
         return count
 
     async def restore_job(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Restored:
-        """Return a cancelled job from history to its queue.
-
-        The job waits for its children and dependencies again. The descendants that were cancelled
-        with it return too, and so do the jobs that `on_dead` has cancelled because of them. If the
-        job will not run by itself, the result is 'suspended', and the server's warning says why.
-        """
+        """Return a cancelled job from history to its queue."""
         outcome: Restored = await self._value(conn, "restore_job", job_id=job_id)
         return outcome
 
@@ -389,11 +378,7 @@ class Controlling(BaseClient):
         return count
 
     async def set_shard(self, number: int, *, conn: AsyncJoinable | None = None) -> None:
-        """Make the installation shard `number` (0 to 127), whose job ids begin at `number << 46`.
-
-        Only the owner of the schema can call it, and only shard 0 without jobs can change its
-        number.
-        """
+        """Make the installation shard `number` (0 to 127), whose job ids begin at `number << 46`."""
         await self._value(conn, "set_shard", number=number)
 
     async def set_storage(self, storage: str, *, conn: AsyncJoinable | None = None) -> None:
@@ -405,20 +390,13 @@ class Controlling(BaseClient):
         await self._value(conn, "set_storage", storage=storage)
 
     async def repair(self, *, conn: AsyncJoinable | None = None) -> None:
-        """Restore the privileges and the installation record after a restore or `TRUNCATE`.
-
-        Only the owner of the schema can call it.
-        """
+        """Restore the privileges and the installation record after a restore or `TRUNCATE`."""
         await self._value(conn, "repair")
 
     async def raise_epoch(
         self, at_least: int | None = None, *, conn: AsyncJoinable | None = None
     ) -> int:
-        """Raise the epoch in the high bits of lease tokens, and return the new epoch.
-
-        Call this after a restore, so that no token is issued twice. The new epoch is not less than
-        `at_least`.
-        """
+        """Raise the epoch in the high bits of lease tokens, and return the new epoch."""
         epoch: int = await self._value(conn, "raise_epoch", at_least=at_least)
         return epoch
 

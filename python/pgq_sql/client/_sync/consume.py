@@ -340,10 +340,7 @@ class Consuming(BaseClient):
         error: str | None = None,
         conn: Joinable | None = None,
     ) -> Saved:
-        """Store the number of a claimed job's retries, before a `release` that uses no attempt.
-
-        With `error`, a new retry is added to the job's errors, and the job counts as retrying.
-        """
+        """Store the number of a claimed job's retries, before a `release` that uses no attempt."""
         outcome: Saved = self._value(
             conn, "save_retry_state", **sql_arguments("save_retry_state", locals())
         )

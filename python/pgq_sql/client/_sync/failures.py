@@ -18,10 +18,7 @@ class InspectingFailures(BaseClient):
     def count_dead_by_error(
         self, queue: str | None = None, bound: int = 1000, *, conn: Joinable | None = None
     ) -> list[ErrorCount]:
-        """Count each queue's latest `bound` dead jobs and dead letters by their last error.
-
-        Messages that differ only in ids and numbers count as one.
-        """
+        """Count each queue's latest `bound` dead jobs and dead letters by their last error."""
         rows = self._rows(conn, "count_dead_by_error", queue=queue, bound=bound)
         return [ErrorCount(*row) for row in rows]
 

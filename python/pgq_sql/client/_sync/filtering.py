@@ -45,10 +45,7 @@ class Filtering(BaseClient):
     def count_substates(
         self, queue: str | None = None, bound: int = 1000, *, conn: Joinable | None = None
     ) -> list[SubstateCount]:
-        """Count the jobs that are retrying, sleeping or awaiting a signal.
-
-        Without `queue`, omit the queues that are known to have none.
-        """
+        """Count the jobs that are retrying, sleeping or awaiting a signal."""
         rows = self._rows(conn, "count_substates", queue=queue, bound=bound)
         return [SubstateCount(*row) for row in rows]
 
@@ -88,9 +85,6 @@ class Filtering(BaseClient):
         To continue, pass a result's `next_cursor` as `cursor`, until it is None or the list is
         empty. The result includes the jobs that were skipped: `changed` is false, and `outcome` is
         the reason.
-
-        With `cascade`, cancel includes descendants that do not match. Redrive, replay and restore
-        always restore the jobs that `on_dead` has cancelled, as `redrive` does.
 
         A search for rare matches takes several short statements. The last one changes all the jobs.
 

@@ -99,10 +99,7 @@ class ControllingGroups(BaseClient):
     def largest_groups(
         self, queue: str, n: int = 10, bound: int = 10000, *, conn: Joinable | None = None
     ) -> list[GroupBacklog]:
-        """Return the `n` groups with most live jobs, and what holds each back.
-
-        The count of a group stops at `bound`.
-        """
+        """Return the `n` groups with most live jobs, and what holds each back."""
         rows = self._rows(conn, "largest_groups", queue=queue, n=n, bound=bound)
         return [GroupBacklog(*row) for row in rows]
 

@@ -52,10 +52,7 @@ class Monitoring(BaseClient):
         step: timedelta | None = None,
         conn: Joinable | None = None,
     ) -> list[SeriesPoint]:
-        """Return the time series of a queue, or of all queues together, oldest first.
-
-        `period` defaults to an hour and `step` to a minute. Both are whole minutes, up to a day.
-        """
+        """Return the time series of a queue, or of all queues together, oldest first."""
         rows = self._rows(conn, "queue_series", queue=queue, period=period, step=step)
         return [SeriesPoint(*row) for row in rows]
 
@@ -67,10 +64,7 @@ class Monitoring(BaseClient):
         bound: int | None = None,
         conn: Joinable | None = None,
     ) -> list[TaskStats]:
-        """Return the job counts and the recent activity of each task of one queue or of all queues.
-
-        `period` is whole minutes, up to the default of an hour.
-        """
+        """Return the job counts and the recent activity of each task of one queue or of all queues."""
         rows = self._rows(conn, "task_stats", queue=queue, period=period, bound=bound)
         return [TaskStats(*row) for row in rows]
 
@@ -93,10 +87,7 @@ class Monitoring(BaseClient):
         options: Mapping[str, object] | None = None,
         conn: Joinable | None = None,
     ) -> bool:
-        """Record a worker and its counts. Return False if `instance` has already reported `seq`.
-
-        `Worker` and `AsyncWorker` do this by themselves.
-        """
+        """Record a worker and its counts. Return False if `instance` has already reported `seq`."""
         recorded: bool = self._value(
             conn, "report_worker", **sql_arguments("report_worker", locals())
         )

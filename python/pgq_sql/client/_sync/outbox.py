@@ -53,10 +53,7 @@ class Forwarding(BaseClient):
         dedup_for: timedelta | None = None,
         conn: Joinable | None = None,
     ) -> int:
-        """Enqueue the payloads of outbox jobs atomically, and return how many were new.
-
-        The queue skips those that it has received within `dedup_for` (default: one day).
-        """
+        """Enqueue the payloads of outbox jobs atomically, and return how many were new."""
         count: int = self._value(
             conn, "deliver_outbox", queue=queue, payloads=payloads, dedup_for=dedup_for
         )

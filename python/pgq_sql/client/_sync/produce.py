@@ -184,12 +184,7 @@ class Producing(BaseClient):
         max_depth: int | None = None,
         conn: Joinable | None = None,
     ) -> list[TreeJob]:
-        """Add a job and all its descendants atomically.
-
-        A parent runs after its children have finished, and can read their outcomes with
-        `child_results`. A tree is rejected if it has more than `max_jobs` jobs (default 10,000) or
-        more than `max_depth` levels below the root (default 50).
-        """
+        """Add a job and all its descendants atomically."""
         rows = self._rows(
             conn,
             "enqueue_tree",

@@ -129,7 +129,7 @@ class BatchConsumer(ConsumerOptions, Generic[H]):
     size: int = 100
     """The maximum batch size, up to 1,000. A batch is one call against the worker's concurrency."""
     by_group: bool = False
-    """If true, each batch holds consecutive jobs of one group, as returned by `claim_group`."""
+    """If true, each batch holds jobs of one group, as returned by `claim_group`."""
 
     def __post_init__(self) -> None:
         ConsumerOptions.__post_init__(self)

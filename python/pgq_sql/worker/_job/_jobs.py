@@ -236,7 +236,7 @@ class Batch(tuple[RunningJob, ...]):
 
 @dataclass(frozen=True, slots=True, repr=False)
 class AsyncRunningJob(HeldJob):
-    """A claimed job, as passed to a coroutine handler."""
+    """A claimed job, as passed to a coroutine handler. Its waits let its other steps end first."""
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
