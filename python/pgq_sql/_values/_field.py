@@ -20,6 +20,7 @@ except ModuleNotFoundError as error:
     ) from error
 
 from . import _unset
+from ._aliases import aliases_of
 from ._comparison import difference
 from ._pairs import pairs
 from ._plain import NotPlain, copier
@@ -57,6 +58,7 @@ class Field:
             self._adapter.rebuild()
         except (PydanticUserError, NameError) as error:
             raise TypeError(f"{label}: pydantic cannot convert {annotation}") from error
+        self._aliases = aliases_of(self._adapter)
 
     def encode(self, value: object) -> object:
         """Return the JSON value, after checking that `decode` restores the original from it."""
@@ -108,16 +110,17 @@ class Field:
         except ValueError as error:
             raise self._rejection(error) from None
         if _unset.KEY.encode() in text:
-            _unset.restore(value, data)
+            _unset.restore(value, data, self._aliases)
         if _LONG_NUMBER.search(text) and any(
-            isinstance(p.value, Decimal) and _may_be_rounded(p.data) for p in pairs(value, data)
+            isinstance(p.value, Decimal) and _may_be_rounded(p.data)
+            for p in pairs(value, data, aliases=self._aliases)
         ):
             raise InvalidArgument(f"{self.label}: send a Decimal of over 15 digits as a string")
         if whole and b"{" in text:
             dump = None
             with suppress(PydanticSerializationError):  # a task may only read such values
                 dump = self.dump(value)
-            if (key := unknown_key(self._adapter, value, data, dump)) is not None:
+            if (key := unknown_key(self._adapter, self._aliases, value, data, dump)) is not None:
                 raise InvalidArgument(f"{self.label}: unknown field {key!r}")
         return value
 

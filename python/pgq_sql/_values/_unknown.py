@@ -9,14 +9,18 @@ from typing import Any
 from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic_core import to_json
 
+from ._aliases import Aliases
 from ._pairs import Pair, key_of, pairs
 from ._unset import KEY, listed_names
 
 
-def unknown_key(adapter: TypeAdapter[Any], value: object, data: object, dump: object) -> str | None:
+def unknown_key(
+    adapter: TypeAdapter[Any], aliases: Aliases, value: object, data: object, dump: object
+) -> str | None:
     """Return a key that `value` has lost of `data`. `dump` is what this process would store."""
-    written = {id(p.value): p.data for p in pairs(value, dump) if isinstance(p.data, dict)}
-    objects = [p for p in pairs(value, data) if isinstance(p.data, dict)]
+    dumped = pairs(value, dump, aliases=aliases)
+    written = {id(p.value): p.data for p in dumped if isinstance(p.data, dict)}
+    objects = [p for p in pairs(value, data, aliases=aliases) if isinstance(p.data, dict)]
     without: dict[Any, dict[int, object]] = {}  # for a key and a class, its objects without the key
     for p in objects:
         for key in _missing(p, own := written.get(id(p.value), {})):

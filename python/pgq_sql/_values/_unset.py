@@ -12,6 +12,7 @@ from typing import Any, Literal, get_origin
 
 from pydantic import BaseModel
 
+from ._aliases import NO_ALIASES, Aliases
 from ._pairs import Pair, key_of, pairs
 
 KEY = "pgq_unset"
@@ -49,9 +50,9 @@ def _record_defaults(one: Any, stored: dict[str, Any]) -> None:
             stored.setdefault(KEY, []).append(name)
 
 
-def restore(value: object, data: object) -> None:
+def restore(value: object, data: object, aliases: Aliases) -> None:
     """Mark the fields that `data` lists as not set in `value`, which was decoded from it."""
-    for model, stored, in_set, extra in models(value, data):
+    for model, stored, in_set, extra in models(value, data, aliases):
         if not in_set and extra != "allow":  # otherwise the list is the application's data
             model.__pydantic_fields_set__.difference_update(listed_names(stored))
 
@@ -68,13 +69,13 @@ def without_lists(data: object) -> object:
     return list(map(without_lists, data)) if isinstance(data, list) else data
 
 
-def models(value: object, data: object) -> Iterator[Pair]:
+def models(value: object, data: object, aliases: Aliases = NO_ALIASES) -> Iterator[Pair]:
     """Yield each model in a value that is stored as a JSON object."""
-    return (p for p in _objects(value, data) if isinstance(p.value, BaseModel))
+    return (p for p in _objects(value, data, aliases) if isinstance(p.value, BaseModel))
 
 
-def _objects(value: object, data: object) -> Iterator[Pair]:
-    return (p for p in pairs(value, data, leaves=False) if type(p.data) is dict)
+def _objects(value: object, data: object, aliases: Aliases = NO_ALIASES) -> Iterator[Pair]:
+    return (p for p in pairs(value, data, leaves=False, aliases=aliases) if type(p.data) is dict)
 
 
 def _is_default(field: Any, value: object) -> bool:

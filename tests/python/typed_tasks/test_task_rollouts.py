@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
+from decimal import Decimal
 from typing import Annotated, Any, ClassVar, Literal
 from uuid import UUID, uuid4
 
@@ -25,6 +26,7 @@ from pydantic import (
     model_serializer,
     model_validator,
 )
+from pydantic.alias_generators import to_pascal
 from typing_extensions import TypedDict
 
 from pgq_sql import AsyncClient
@@ -172,7 +174,41 @@ class RandomData(RefundData):
     id: UUID = field(default_factory=uuid4)
 
 
+FormerlyOld = Field(validation_alias=AliasChoices("refund", "old"))
+
+
+class Moved(BaseModel):
+    refund: Annotated[Refund, FormerlyOld]
+    default: dict[str, str] = {"type": "model"}
+    first: Lenient | None = Field(None, validation_alias=AliasPath("first", 0))
+    last: Refund | None = Field(None, validation_alias=AliasPath("last", -1))
+
+
+@dataclass
+class MovedData:
+    refund: Annotated[Refund, FormerlyOld]
+
+
+class MovedDict(TypedDict):
+    refund: Annotated[RefundDict, FormerlyOld]
+    count: int
+
+
+@dataclass
+class Parcel:
+    refund: Derived
+
+
+class Capitalized(BaseModel, alias_generator=to_pascal):
+    parcel: Parcel
+
+
 UNKNOWN = [
+    (Moved, {"old": NEW}, "amount"),
+    (Moved, {"old": {"order": 1}, "last": [NEW]}, "amount"),
+    (list[MovedData], [{"refund": {"order": 1}}, {"old": NEW}], "amount"),
+    (MovedDict, {"old": NEW, "count": 1}, "amount"),
+    (Capitalized, {"Parcel": {"Refund": {"Order": 1, "New": 1}}}, "New"),
     (Copying, NEW | {"new": 1}, "new"),
     (RenamedWithInit, NEW | {"new": 1}, "new"),
     (tuple[Copying, Refund], [NEW, NEW], "amount"),
@@ -207,6 +243,11 @@ UNKNOWN = [
     (Refund, {"order": 1, "two\nlines": 1}, "two\nlines"),
 ]
 ACCEPTED = [
+    (Moved, {"old": {"order": 1}, "first": [NEW]}),
+    (Moved, {"old": NEW | {"pgq_unset": ["amount"]}}),
+    (MovedData, {"old": {"order": 1}}),
+    (MovedDict, {"old": {"order": 1}, "count": 1}),
+    (Capitalized, {"Parcel": {"Refund": {"Order": 1, "Amount": "all"}}}),
     (RenamedWithInit, NEW),
     (list[Copying], [NEW, {"order": 1}, NEW]),
     (CopyingInit, NEW),
@@ -262,6 +303,19 @@ def test_no_task_runs_without_a_set_field(client):
 
 def test_a_key_that_the_type_reads_writes_or_ignores_is_accepted(client):
     assert run(client, ACCEPTED)[1] == [None] * len(ACCEPTED)
+
+
+def test_a_value_under_its_former_key_keeps_its_unset_fields_and_its_digits(client):
+    class Price(BaseModel):
+        amount: Decimal = Decimal(0)
+
+    class Offer(BaseModel):
+        price: Price = Field(validation_alias=AliasChoices("price", "old"))
+
+    unset, rounded = {"amount": "5", "pgq_unset": ["amount"]}, {"amount": 0.1234567890123456}
+    [offer], errors = run(client, [(Offer, {"old": unset}), (Offer, {"old": rounded})])
+    assert (offer.price.amount, offer.price.model_fields_set) == (5, set())
+    assert errors == [None, "task t1: argument value: send a Decimal of over 15 digits as a string"]
 
 
 @pytest.mark.parametrize("key", ["cc", "carbonCopy"])
