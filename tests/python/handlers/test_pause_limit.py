@@ -57,6 +57,29 @@ def test_it_pauses_the_limits_and_uses_no_attempt(mode, client, conn):
     assert (paused(client), states(conn)) == (["a", "c"], [("ready", 0)] * 2)
 
 
+def test_a_job_that_costs_more_than_a_whole_limit_uses_an_attempt(mode, client, conn):
+    client.alter_queue("q", max_attempts=2)
+    mode.enqueue(client, throttle, ["a"], headers={"cost": {"b": 101}})
+    assert mode.run(client).retried == 1
+    assert (paused(client), states(conn)) == (["a"], [("scheduled", 1)])
+    error, delay = conn.execute("select last_error, run_at - now() from pgq_sql.jobs").fetchone()
+    assert error == "PauseLimit: the job costs more than the whole limit b"
+    assert 19 * HOUR < delay <= 20 * HOUR
+
+
+def test_such_a_job_is_dead_after_its_last_attempt(client):
+    job = client.enqueue("q", headers={"cost": {"a": 101}}, max_attempts=1)
+    assert THREADS.run(client, lambda job: throttle(job, "a")).dead == 1
+    assert client.get_result(job.job_id).state == "dead"
+
+
+@pytest.mark.parametrize("cost", [{"a": 100}, {"c": 101}, None])
+def test_a_job_that_fits_the_limits_of_its_queue_keeps_its_attempt(client, conn, cost):
+    client.enqueue("q", headers={"cost": cost})
+    run_once(THREADS, client, lambda job: throttle(job, "a"))
+    assert states(conn) == [("ready", 0)]
+
+
 @pytest.mark.parametrize("mode", [one for one in MODES if not one.typed], ids=str)
 def test_a_batch(mode, client, conn):
     client.enqueue("q")

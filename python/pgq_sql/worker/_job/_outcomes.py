@@ -78,6 +78,9 @@ class PauseLimit(Snooze):
     No queue that uses one of them starts a job until then. The job keeps its attempt, and is
     released after the pause has been committed. This needs only the capability `worker`.
 
+    A job that costs more than a whole limit of its queue does use an attempt, and is retried after
+    20 of that limit's intervals. The provider may never accept it, and it fills a whole window.
+
     A longer pause is not shortened. A duration of zero or less counts as one second, so that it
     neither resumes a limit nor lets one job use it up. The worker logs an error for a limit that
     does not exist, and pauses the others. A job whose queue uses none of the limits is snoozed for
