@@ -37,6 +37,7 @@ def tool(name: str, *arguments: str) -> tuple[str, ...]:
 
 # Source code only. tests/typing is included because the type checker is what runs those tests.
 TYPED = ("python", "tests/typing", "tools", "migrations", "bench")
+TYPED_EXAMPLES = ("examples/ai_backend", "examples/fastapi", "examples/python")
 
 CHECKS = (
     Check("ruff check", tool("ruff", "check", "."), "make format, then fix the rest"),
@@ -45,7 +46,7 @@ CHECKS = (
     # Separate, because the example has its own module named env.
     Check(
         "mypy examples",
-        python("-m", "mypy", "--exclude=conftest|test_", "examples/fastapi", "examples/python"),
+        python("-m", "mypy", "--exclude=conftest|test_", *TYPED_EXAMPLES),
         "correct the types",
     ),
     Check(
