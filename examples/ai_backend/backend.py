@@ -98,7 +98,8 @@ def answer(tenant: str, question: str) -> str:
     return complete(tenant, question)
 
 
-@tasks.task(queue=SHARED.queue, timeout=timedelta(minutes=2), on_dead="run")
+# Without a priority, a finished batch would wait for the tenant's later batches.
+@tasks.task(queue=SHARED.queue, timeout=timedelta(minutes=2), on_dead="run", priority=10)
 def collect() -> list[str | None]:
     """Return the summaries of a batch in order, with None for each document that has failed."""
     return [
