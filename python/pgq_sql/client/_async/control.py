@@ -240,7 +240,7 @@ class Controlling(BaseClient):
     async def set_remote_subscriptions(
         self, shard: int, patterns: Sequence[str], *, conn: AsyncJoinable | None = None
     ) -> None:
-        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`."""
+        """Replace the patterns of another shard, for which `publish` raises `InvalidState`."""
         await self._value(conn, "set_remote_subscriptions", shard=shard, patterns=patterns)
 
     async def cancel(
@@ -378,7 +378,7 @@ class Controlling(BaseClient):
         return count
 
     async def set_shard(self, number: int, *, conn: AsyncJoinable | None = None) -> None:
-        """Make the installation shard `number` (0 to 127), whose job ids begin at `number << 46`."""
+        """Make the installation shard `number` (0 to 127), whose ids begin at `number << 46`."""
         await self._value(conn, "set_shard", number=number)
 
     async def set_storage(self, storage: str, *, conn: AsyncJoinable | None = None) -> None:

@@ -228,7 +228,7 @@ class Controlling(BaseClient):
     def set_remote_subscriptions(
         self, shard: int, patterns: Sequence[str], *, conn: Joinable | None = None
     ) -> None:
-        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`."""
+        """Replace the patterns of another shard, for which `publish` raises `InvalidState`."""
         self._value(conn, "set_remote_subscriptions", shard=shard, patterns=patterns)
 
     def cancel(
@@ -360,7 +360,7 @@ class Controlling(BaseClient):
         return count
 
     def set_shard(self, number: int, *, conn: Joinable | None = None) -> None:
-        """Make the installation shard `number` (0 to 127), whose job ids begin at `number << 46`."""
+        """Make the installation shard `number` (0 to 127), whose ids begin at `number << 46`."""
         self._value(conn, "set_shard", number=number)
 
     def set_storage(self, storage: str, *, conn: Joinable | None = None) -> None:

@@ -64,7 +64,7 @@ class Monitoring(BaseClient):
         bound: int | None = None,
         conn: Joinable | None = None,
     ) -> list[TaskStats]:
-        """Return the job counts and the recent activity of each task of one queue or of all queues."""
+        """Return the job counts and the recent activity of each task, in one or all queues."""
         rows = self._rows(conn, "task_stats", queue=queue, period=period, bound=bound)
         return [TaskStats(*row) for row in rows]
 
