@@ -3,6 +3,7 @@
 import asyncio
 import threading
 import time
+from types import SimpleNamespace
 
 import pytest
 
@@ -200,8 +201,30 @@ def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jo
 )
 def test_the_prefetch_lasts_for_three_of_the_fastest_claims(claims, in_threads, in_children):
     for has_children, expected in (False, in_threads), (True, in_children):
-        prefetch = Prefetch(1000, has_children=has_children)
+        prefetch = Prefetch(1000, slots=8, has_children=has_children)
         prefetch.calls.per_second = 1000
         for seconds in claims:
             prefetch.note_claim(seconds)
         assert prefetch.ahead(prefetch.calls) == expected
+
+
+@pytest.mark.parametrize(("run_time", "expected"), [(0.001, 24), (0.25, 12), (5, 3)])
+def test_the_distance_adds_only_calls_that_the_slots_can_start(monkeypatch, run_time, expected):
+    """All slots become free during one claim, whatever the speed of their handlers."""
+    clock = SimpleNamespace(monotonic=lambda: 0)
+    monkeypatch.setattr(_prefetch, "time", clock)
+    prefetch = Prefetch(1000, slots=8, has_children=False)
+    prefetch.measure()
+    prefetch.note_claim(0.125)
+    prefetch.calls.finished, prefetch.run_seconds = 8, 8 * run_time
+    clock.monotonic = lambda: 0.125
+    prefetch.measure()
+    assert prefetch.ahead(prefetch.calls) == expected
+
+
+def test_the_worker_measures_the_run_time_of_its_handlers(client):
+    client.enqueue_many("q", list(range(8)))
+    worker = Worker(client, {"q": lambda _: time.sleep(0.1)})
+    with running(worker):
+        wait_until(lambda: worker.report.acked == 8, WAIT_TIMEOUT)
+        assert worker._dispatcher._calls.prefetch._run_time > 0.05

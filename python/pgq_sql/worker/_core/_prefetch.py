@@ -22,6 +22,8 @@ REMEMBERED_CLAIMS = 200
 is busy, and a larger prefetch would then make them slower still."""
 SMOOTHING_SECONDS = 0.04
 """The time constant of the moving averages. A burst runs with small claims for about this long."""
+SMOOTHING_CALLS = 8
+"""The number of calls that the moving average of the run time covers at least."""
 
 
 @dataclass(slots=True)
@@ -40,18 +42,21 @@ class Rate:
 class Prefetch:
     """The measurements of one worker."""
 
-    def __init__(self, limit: int, *, has_children: bool) -> None:
-        self._limit = limit
+    def __init__(self, limit: int, *, slots: int, has_children: bool) -> None:
+        self._limit, self._slots = limit, slots
         self._seconds = CHILDREN_PREFETCH_SECONDS if has_children else PREFETCH_SECONDS
-        self._claims: deque[float] = deque(maxlen=REMEMBERED_CLAIMS)
-        self._claims_seconds = 0.0
+        self._claim_times: deque[float] = deque(maxlen=REMEMBERED_CLAIMS)
+        self._distant_seconds = 0.0
+        """The time of `PREFETCH_CLAIMS` claims, up to the time that a job may wait."""
         self.calls = Rate()
         self.transactional = Rate()
         """The calls of transactional tasks."""
         self.mixed = Rate()
         """The other calls of the queues that have such tasks."""
         self.rates = self.calls, self.transactional, self.mixed
-        self._call_bytes = 0.0
+        self.run_seconds = 0.0
+        """The total run time of the calls in `calls.finished`."""
+        self._run_time = self._call_bytes = 0.0
         self._measured_at = self._paused_until = -math.inf
 
     def note_size(self, call_bytes: float) -> None:
@@ -59,9 +64,10 @@ class Prefetch:
         self._call_bytes = max(self._call_bytes, call_bytes)
 
     def note_claim(self, seconds: float) -> None:
-        """Record the time that a claim took."""
-        self._claims.append(seconds)
-        self._claims_seconds = min(PREFETCH_CLAIMS * min(self._claims), TIMINGS.max_prefetch_wait)
+        """Record the time that a claim took. A check of empty queues shows the distance as well."""
+        self._claim_times.append(seconds)
+        fastest = min(self._claim_times)
+        self._distant_seconds = min(PREFETCH_CLAIMS * fastest, TIMINGS.max_prefetch_wait)
 
     def pause(self, seconds: float) -> None:
         """Claim only for idle slots during the next `seconds`."""
@@ -76,6 +82,10 @@ class Prefetch:
         now = time.monotonic()
         elapsed = max(now - self._measured_at, 1e-6)
         weight = min(1.0, elapsed / SMOOTHING_SECONDS)
+        if finished := self.calls.finished:
+            change = self.run_seconds / finished - self._run_time
+            self._run_time += change * min(1.0, finished / SMOOTHING_CALLS)
+        self.run_seconds = 0.0
         for rate in self.rates:
             rate.per_second += (rate.finished / elapsed - rate.per_second) * weight
             rate.finished = 0
@@ -87,5 +97,7 @@ class Prefetch:
         if not rate.per_second or self._paused_until > self._measured_at:
             return 0
         by_size = PREFETCH_BYTES / max(self._call_bytes, 1)
-        seconds = max(self._seconds, self._claims_seconds)
-        return int(min(self._limit, rate.per_second * seconds, by_size))
+        # At a distance, the rate is that of one claim, during which slow calls may happen to end.
+        lasting_rate = min(rate.per_second, self._slots / max(self._run_time, 1e-6))
+        by_rate = max(rate.per_second * self._seconds, lasting_rate * self._distant_seconds)
+        return int(min(self._limit, by_rate, by_size))
