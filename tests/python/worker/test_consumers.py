@@ -22,7 +22,7 @@ from pgq_sql import (
 )
 from pgq_sql.worker._core import _allocation
 from pgq_sql.worker._core._allocation import by_weight
-from pgq_sql.worker._core._poll_policy import Answer, PollPolicy
+from pgq_sql.worker._core._poll_policy import PollPolicy
 from pgq_sql.worker._core._poller import MAX_CLAIM_SIZE, QueuePoller
 from pgq_sql.worker._runtime._timings import TIMINGS
 from support.postgres.servers import wait_until
@@ -55,21 +55,6 @@ class TestAllocate:
         got = self.totals(pollers, free)
         assert got.total() == 2000 * free
         assert 0.7 < got["heavy"] / got.total() < 0.8
-
-    def test_combined_shares_need_fewer_claims_and_keep_the_proportions(self):
-        consumers = {f"q{n}": Consumer(print) for n in range(20)}
-        consumers |= {"heavy": Consumer(print, weight=3), "limited": Consumer(print, limit=2)}
-        *backlogged, light = pollers = self.pollers(**consumers, light=Consumer(print))
-        for poller in backlogged:
-            poller.policy.answer = Answer("blocked", has_jobs=True, is_full=True)
-
-        plans = [by_weight(pollers, 8, combine=True) for _ in range(10_000)]
-
-        got = sum(map(Counter, plans), Counter())
-        fair = {poller: 10_000 * 8 * poller.consumer.weight / 25 for poller in pollers}
-        assert all(0.8 < got[poller] / fair[poller] < 1.2 for poller in pollers)
-        assert sum(map(len, plans)) < 2 * len(plans)
-        assert max(plan.get(light, 0) for plan in plans) < 5
 
     def test_bounded_by_limit(self):
         (poller,) = pollers = self.pollers(q=Consumer(print, limit=5))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import random
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -58,8 +58,11 @@ class Capacity:
     def shares(
         self, pollers: Sequence[QueuePoller], now: float, *, combine: bool
     ) -> dict[QueuePoller, int]:
-        """Return the number of calls to claim from each queue that gets any."""
-        shares = by_weight(pollers, self.calls, combine=combine)
+        """Return the number of calls to claim from each queue that gets any.
+
+        With `combine`, fewer of the queues that have a backlog get more calls each.
+        """
+        shares = by_weight(pollers, self.calls, lambda one: combine and self._can_combine(one))
         sharing = [one for one in shares if one.transactional != "none"]
         if sum(shares[one] for one in sharing) > self.transactional_calls:
             allowed = by_weight(sharing, self.transactional_calls)
@@ -70,6 +73,17 @@ class Capacity:
                     most = max(most + self.mixed_prefetch, 1)
                 shares[one] = min(shares[one], most)
         return {poller: calls for poller, calls in shares.items() if calls}
+
+    def _can_combine(self, poller: QueuePoller) -> bool:
+        """Return whether the queue can use `COMBINED_CALLS`. Otherwise it would lose its share."""
+        return (
+            poller.policy.answer.has_backlog
+            and not poller.uncombined_claims
+            and poller.capacity >= COMBINED_CALLS
+            # The claim of a batch is large already, and `MAX_CLAIM_SIZE` could cut that of several.
+            and poller.consumer.size == 1
+            and (poller.transactional == "none" or self.transactional_calls >= self.calls)
+        )
 
     def most_owed(self, poller: QueuePoller) -> int:
         """Return the limit on a queue's owed calls: as many as it could have prefetched."""
@@ -122,12 +136,11 @@ class Size(NamedTuple):
 
 
 def by_weight(
-    pollers: Sequence[QueuePoller], calls: int, *, combine: bool = False
+    pollers: Sequence[QueuePoller],
+    calls: int,
+    can_combine: Callable[[QueuePoller], bool] = lambda _: False,
 ) -> dict[QueuePoller, int]:
-    """Divide calls by the queues' weights, within their limits.
-
-    With `combine`, the remainder goes to fewer of the queues that have a backlog.
-    """
+    """Divide calls by the queues' weights, within their limits."""
     if not pollers or calls <= 0:
         return {}
     total = sum(poller.consumer.weight for poller in pollers)
@@ -137,18 +150,19 @@ def by_weight(
     if rest := calls - sum(shares.values()):
         fractions = [exact[poller] - shares[poller] for poller in pollers]
         drawn = random.choices(pollers, fractions, k=rest)  # noqa: S311
-        shares.update(_combined(drawn) if combine else drawn)
+        shares.update(_combined(drawn, can_combine))
     return {poller: int(min(count, poller.capacity)) for poller, count in shares.items() if count}
 
 
-def _combined(drawn: Sequence[QueuePoller]) -> list[QueuePoller]:
-    """Give each run of draws of queues with a backlog to its first queue.
+def _combined(
+    drawn: Sequence[QueuePoller], can_combine: Callable[[QueuePoller], bool]
+) -> list[QueuePoller]:
+    """Of the draws that can be combined, give every `COMBINED_CALLS` to the first one's queue.
 
     That queue was drawn like the others, so the average shares do not change.
     """
     single: list[QueuePoller] = []
-    runs: list[QueuePoller] = []
+    combined: list[QueuePoller] = []
     for one in drawn:
-        can_take_run = one.policy.answer.is_full and one.capacity >= COMBINED_CALLS
-        (runs if can_take_run else single).append(one)
-    return single + [runs[i - i % COMBINED_CALLS] for i in range(len(runs))]
+        (combined if can_combine(one) else single).append(one)
+    return single + [combined[i - i % COMBINED_CALLS] for i in range(len(combined))]

@@ -109,6 +109,11 @@ class Answer(NamedTuple):
     """True if a job is due, and no limit of the queue delays it. Unless the claim was full, the job
     waits for an open transaction, such as another worker's claim or an ack in its group."""
 
+    @property
+    def has_backlog(self) -> bool:
+        """Whether the claim was full, and the server has not said that the next job must wait."""
+        return self.is_full and self.outcome not in ("idle", "poll") and self.due_in is None
+
 
 @dataclass(slots=True, eq=False)
 class PollPolicy:

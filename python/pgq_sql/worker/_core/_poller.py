@@ -43,6 +43,8 @@ class QueuePoller:
     """The number of handler calls that are running or waiting to start."""
     locked_claims: int = 0
     """The number of consecutive claims that have met a lock, for the log."""
+    uncombined_claims: int = 0
+    """The number of claims to make before the queue can get `COMBINED_CALLS` again."""
     failure_logged: bool = False
     empty_outcome: Outcome = "poll"
     """The answer while no job is due. Only a claim learns whether the queue notifies."""
