@@ -3,6 +3,7 @@
 import asyncio
 import threading
 import time
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -127,6 +128,23 @@ def test_single_attempt_queue_keeps_its_order(client):
     assert record.payloads == list(range(60))
 
 
+def test_last_attempts_do_not_stop_the_prefetch_of_other_queues(client, conn, after_fast_jobs):
+    """An old job on its last attempt pauses the prefetch of its queue for hours."""
+    client.create_queue("once")
+    work = Work()
+    work.go.clear()
+    client.enqueue("q", 0)
+    worker = Worker(client, {"q": work.sync, "once": work.sync}, concurrency=1)
+    with running(worker):
+        work.wait(1)
+        client.enqueue("once", 1, max_attempts=1, run_at=datetime.now(UTC) - timedelta(hours=1))
+        wait_until(lambda: worker.report.released == 1, WAIT_TIMEOUT)
+        client.enqueue_many("q", [2, 3])
+        wait_until(lambda: states(conn).count(("running", 1)) == 3, WAIT_TIMEOUT)
+        work.go.set()
+        wait_until(lambda: worker.report.acked == 4, WAIT_TIMEOUT)
+
+
 def test_large_payloads_reduce_prefetch(client, database, after_fast_jobs, monkeypatch):
     monkeypatch.setattr(_prefetch, "PREFETCH_BYTES", 35_000)
     work = Work()
@@ -171,10 +189,10 @@ def test_a_long_pause_ends_when_the_backlog_is_gone(client):
     worker = Worker(client, {"q": Record()})
     with running(worker):
         wait_until(lambda: worker.health().ready, WAIT_TIMEOUT)
-        prefetch = worker._dispatcher._calls.prefetch
-        prefetch.pause(86400)
+        poller = worker._dispatcher._pollers["q"]
+        poller.pause_prefetch(86400)
         client.enqueue("q", 1)
-        wait_until(lambda: prefetch._paused_until < time.monotonic() + 60, WAIT_TIMEOUT)
+        wait_until(lambda: poller.prefetch_resumes_at < time.monotonic() + 60, WAIT_TIMEOUT)
 
 
 def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jobs):

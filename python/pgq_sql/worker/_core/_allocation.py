@@ -87,6 +87,10 @@ class Capacity:
 
     def most_owed(self, poller: QueuePoller) -> int:
         """Return the limit on a queue's owed calls: as many as it could have prefetched."""
+        if not poller.policy.answer.has_backlog:
+            # Its limit may allow only one job, or it may have no more. Each held slot would then be
+            # idle during the claim.
+            return 1
         most = self.idle_slots + self.prefetch
         if poller.transactional != "none":
             prefetch = self.transactional_prefetch + self.mixed_prefetch

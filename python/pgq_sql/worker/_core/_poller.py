@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -37,6 +38,8 @@ class QueuePoller:
     """The number of such jobs that have not started."""
     plain_claim_at: float = -math.inf
     """The monotonic time until which a mixed queue is claimed only for free transactions."""
+    prefetch_resumes_at: float = -math.inf
+    """The monotonic time until which the queue is claimed only for idle slots."""
     is_served: bool = True
     """False if no pattern matches the queue any longer. It stays until its calls have ended."""
     running: int = 0
@@ -58,6 +61,10 @@ class QueuePoller:
         is_open = self.is_served and not self.is_barred(self.name)
         limit = self.consumer.limit if is_open else 0
         return math.inf if limit is None else limit - self.running
+
+    def pause_prefetch(self, seconds: float) -> None:
+        """Claim only for idle slots during the next `seconds`."""
+        self.prefetch_resumes_at = max(self.prefetch_resumes_at, time.monotonic() + seconds)
 
     def is_due(self, now: float, settlements: Sequence[Settlement]) -> bool:
         """Return whether to poll now, when the worker is about to send these settlements."""
@@ -111,6 +118,7 @@ class QueuePoller:
             self.consumer,
             n,
             prefetch=max(n - at_once * self.consumer.size, 0),
+            is_idle_only=time.monotonic() < self.prefetch_resumes_at,
             was_empty=not previous.has_jobs,
             # A worker that may finish must learn whether an empty claim has stopped at its budget.
             has_backlog=previous.is_full and policy.state is BUSY and not may_finish,

@@ -57,7 +57,7 @@ class Prefetch:
         self.run_seconds = 0.0
         """The total run time of the calls in `calls.finished`."""
         self._run_time = self._call_bytes = 0.0
-        self._measured_at = self._paused_until = -math.inf
+        self._measured_at = -math.inf
 
     def note_size(self, call_bytes: float) -> None:
         """Record the average size of the calls of a claim."""
@@ -68,14 +68,6 @@ class Prefetch:
         self._claim_times.append(seconds)
         fastest = min(self._claim_times)
         self._distant_seconds = min(PREFETCH_CLAIMS * fastest, TIMINGS.max_prefetch_wait)
-
-    def pause(self, seconds: float) -> None:
-        """Claim only for idle slots during the next `seconds`."""
-        self._paused_until = max(self._paused_until, time.monotonic() + seconds)
-
-    def shorten_pause(self, seconds: float) -> None:
-        """End the current pause within `seconds`."""
-        self._paused_until = min(self._paused_until, time.monotonic() + seconds)
 
     def measure(self) -> None:
         """Update the moving averages."""
@@ -94,7 +86,7 @@ class Prefetch:
 
     def ahead(self, rate: Rate) -> int:
         """Return the number of calls of this kind to claim in advance."""
-        if not rate.per_second or self._paused_until > self._measured_at:
+        if not rate.per_second:
             return 0
         by_size = PREFETCH_BYTES / max(self._call_bytes, 1)
         # At a distance, the rate is that of one claim, during which slow calls may happen to end.

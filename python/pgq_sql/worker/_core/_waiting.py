@@ -33,7 +33,7 @@ class WaitingCalls:
         self._numbers = itertools.count()
         self._owed_plain = self._owed_transactional = 0
         self.owes = False
-        """Whether a queue with a rate is owed calls."""
+        """Whether a queue that is not prefetched is owed calls."""
         self.is_holding = False
         """Whether the slots and transactions for those calls are kept from the prefetched ones."""
         # The number of calls that may wait. `take_all` sets it to 1, and each `take` adds 1. A
