@@ -8985,7 +8985,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  clock constant timestamptz := _now();
+  clock timestamptz;
   queue_position timestamptz;
   scan record;
   examined bigint;
@@ -9020,6 +9020,7 @@ begin
 
     -- 2. Purge the part of the range that lies before the queue's position.
     -- _purge_by_queue_retention reads everything after the position.
+    clock := _now();
     queue_position := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
     if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
       scan.dead_until := least(scan.dead_until, queue_position);
@@ -12952,10 +12953,10 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  clock constant timestamptz := _now();
   parent_tree constant bigint := (
     select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
   matched record;
+  clock timestamptz;
 begin
   -- The job may be a sibling, or a dependency of the parent.
   if exists (select from link l where l.job_id = parent_id and -l.on_id = -job_id) then
@@ -12972,6 +12973,7 @@ begin
   end;
   select coalesce(j.tree_id, j.id) as tree, _is_dead_letter(j.payload) as is_letter into matched
   from job j where j.id = job_id;
+  clock := _now();
 
   if found and matched.is_letter is not true then
     -- The children of a newer tree may depend on this one; see _add_dependencies. A new tree is

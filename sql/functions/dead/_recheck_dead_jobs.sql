@@ -14,7 +14,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  clock constant timestamptz := _now();
+  clock timestamptz;
   queue_position timestamptz;
   scan record;
   examined bigint;
@@ -49,6 +49,7 @@ begin
 
     -- 2. Purge the part of the range that lies before the queue's position.
     -- _purge_by_queue_retention reads everything after the position.
+    clock := _now();
     queue_position := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
     if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
       scan.dead_until := least(scan.dead_until, queue_position);

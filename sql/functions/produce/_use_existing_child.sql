@@ -16,10 +16,10 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  clock constant timestamptz := _now();
   parent_tree constant bigint := (
     select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
   matched record;
+  clock timestamptz;
 begin
   -- The job may be a sibling, or a dependency of the parent.
   if exists (select from link l where l.job_id = parent_id and -l.on_id = -job_id) then
@@ -36,6 +36,7 @@ begin
   end;
   select coalesce(j.tree_id, j.id) as tree, _is_dead_letter(j.payload) as is_letter into matched
   from job j where j.id = job_id;
+  clock := _now();
 
   if found and matched.is_letter is not true then
     -- The children of a newer tree may depend on this one; see _add_dependencies. A new tree is

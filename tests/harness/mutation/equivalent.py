@@ -156,6 +156,8 @@ EQUIVALENT = {
     "_slowly_failing_jobs/fence/j.lease_until is not null (after not null)::integer where)": (
         "only saves reading the histories of jobs without a long attempt"
     ),
+    "_recheck_dead_jobs/clock/_now()": "affects only a keep_dead that is shorter than one sweep",
+    "_use_existing_child/clock/_now()": "affects only a retention that ends during the lock wait",
     "_yield_slot_to_children/fence/j.lease_until is null": "a running job is already due",
     "_apply_definition/clock/_now()": "the timestamp is informational",
     "_end_leases/clock/j.run_at > _now()": "a job that is due keeps its position without its slot",
