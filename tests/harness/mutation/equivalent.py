@@ -183,6 +183,12 @@ EQUIVALENT = {
         "the token still fences a lease that expires during the call"
     ),
     "pause_limits/lock/for update": "the delete locks the same rows, in the order of its index",
+    "_declare_definition/clock/_now()": (
+        "a worker that falls silent during the lock wait counts as live, as in a faster call"
+    ),
+    "_explain_group/fence/subject.lease_until is null": "a running job is ahead as a slot holder",
+    "_rotate_groups/comparison/target.group_limit > 1": "the group's own slots are checked next",
+    "_scan_in_turn/comparison/target.group_limit > 1": "_is_tenant repeats the check",
     "restore_job/clock/d.keep_until > _now()": (
         "affects only a retention that ends during the lock wait"
     ),

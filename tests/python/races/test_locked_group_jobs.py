@@ -183,3 +183,28 @@ def test_a_claim_does_not_wait_to_free_the_slots_of_locked_released_jobs(stage):
     sessions = (stage.session(), lock_all("job where id < 3")), (stage.session(), claim)
     assert interleave(stage.conn, *sessions, commits=True, waits=False) == 0
     assert stage.select(claim) == 2
+
+
+def test_the_backlog_behind_a_locked_released_job_hides_no_other_job(stage):
+    stage.select(ENQUEUE, f"count(*) from {CLAIM}", "release(1, 1)", BACKLOG, "enqueue('q')")
+    claim = "array(select job_id from claim('q', 'w'))"
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, "signal(1, 'approved')")
+        assert [job for _ in range(3) for job in stage.select(claim)] == [5502]
+
+
+@pytest.mark.parametrize("paused", [False, True])
+def test_no_call_waits_for_the_first_parked_job_of_a_tenant(stage, paused):
+    claim = f"array(select job_id from {CLAIM} order by 1)"
+    assert stage.select(TENANTS["queue"], *[ENQUEUE] * 5, claim, claim) == []
+    holder, consumer = stage.session(), stage.session()
+    consumer.execute("set statement_timeout = '5s'")
+    with holder.transaction():
+        run_step(holder, lock_all("job where id = 4"))
+        if paused:
+            stage.select("pause_group('q', 'g')")
+        assert run_step(consumer, "ack(1, 1)") == "acked"
+        stage.select(ENQUEUE)
+        assert run_step(consumer, claim) == []
+    assert stage.select("resume_group('q', 'g')", RECHECK, claim) == [4]

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(41);
+select plan(42);
 
 select create_queue('q', retry_delay => '10 s', retry_jitter => '[1,1]', max_attempts => 2);
 select is(pg_temp.take_group(), '', 'an empty queue returns no jobs');
@@ -83,6 +83,9 @@ select throws_ok($$ select claim_group('nowhere', 'w') $$, 'JQ001', 'no such que
 select throws_ok($$ select claim_group('q', '') $$, '22023',
   'worker must be a label of 1 to 200 bytes', 'empty worker name');
 select throws_ok($$ select claim_group('q', 'w', 1, '-1 s') $$, '22023', null, 'negative lease');
+
+select create_queue('expiring', expires_in => '1 day'), pg_temp.put_group('x y', 'g', 'expiring');
+select is(pg_temp.take_group('expiring'), 'x y', 'a batch includes jobs that expire later');
 
 select * from finish();
 rollback;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(59);
+select plan(60);
 
 create function pg_temp.put(payloads text, key text, priority integer default 0)
 returns void language sql as $$
@@ -134,7 +134,9 @@ $$;
 select is(pg_temp.turns(1), 10::bigint, 'with one such job');
 select is(pg_temp.turns(300), 10::bigint, 'with a backlog of them');
 
-select pg_temp.restart('round_robin'), pg_temp.backlog(300, 'u', -1), pg_temp.pass(1);
+-- The released jobs x and y do not make the tenant full.
+select pg_temp.restart('round_robin'), pg_temp.put('x y', 'u', -1), pg_temp.take();
+select pg_temp.settle('release', 'x y'), pg_temp.backlog(300, 'u', -1), pg_temp.pass(1);
 select pg_temp.backlog(400, 't'), pg_temp.pass(1), pg_temp.put('a', 'u'), pg_temp.pass(1);
 select pg_temp.put('b', 'u', -1), pg_temp.pass(1);
 select is(count(*), 1::bigint, 'also between older and newer ones')
@@ -160,6 +162,10 @@ select ok((select tail > _group_position(j) from _watermark(j.lane_id)),
   'the tail can pass the position of a released job')
 from job j where j.payload = '"a"';
 select is(pg_temp.take(), 'a c', 'that job still starts first');
+
+select pg_temp.restart('fifo'), pg_temp.put('a b c d e f', 't'), pg_temp.park();
+select pg_temp.settle('ack', 'a b');
+select is(pg_temp.take_group(), 'c d e f', 'a batch includes the jobs that its claim has unparked');
 
 select * from finish();
 rollback;
