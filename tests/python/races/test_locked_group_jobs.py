@@ -186,7 +186,8 @@ def test_a_claim_does_not_wait_to_free_the_slots_of_locked_released_jobs(stage):
 
 
 def test_the_backlog_behind_a_locked_released_job_hides_no_other_job(stage):
-    stage.select(ENQUEUE, f"count(*) from {CLAIM}", "release(1, 1)", BACKLOG, "enqueue('q')")
+    stage.select(TENANTS["queue"], ENQUEUE, f"count(*) from {CLAIM}", "release(1, 1)")
+    stage.select(BACKLOG, "enqueue('q')")
     claim = "array(select job_id from claim('q', 'w'))"
     sender = stage.session()
     with sender.transaction():
