@@ -183,6 +183,8 @@ EQUIVALENT = {
         "the token still fences a lease that expires during the call"
     ),
     "pause_limits/lock/for update": "the delete locks the same rows, in the order of its index",
+    "_claim_under_limits/clock/_limited_until(target) > _now()": "no lock wait precedes it",
+    "_claim_under_limits/clock/next_run_at(queue) <= _now()": "no lock wait precedes it",
     "_declare_definition/clock/_now()": (
         "a worker that falls silent during the lock wait counts as live, as in a faster call"
     ),
