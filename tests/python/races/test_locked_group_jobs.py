@@ -193,6 +193,7 @@ def test_the_backlog_behind_a_locked_released_job_hides_no_other_job(stage):
     with sender.transaction():
         run_step(sender, "signal(1, 'approved')")
         assert [job for _ in range(3) for job in stage.select(claim)] == [5502]
+        assert stage.select("count(*) > 0 from job where run_at = 'infinity'") is True
 
 
 @pytest.mark.parametrize("paused", [False, True])

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(24);
+select plan(25);
 select pg_temp.at('2100-01-01 00:00:00+00');
 create function pg_temp.delay(queue text) returns integer return claim_delay_ms(queue, 999999);
 
@@ -63,6 +63,11 @@ select pg_temp.put_group('x y', null, 'two'), pg_temp.take('two'), pg_temp.settl
 select is(pg_temp.delay('two'), 50, 'a release frees capacity');
 select pg_temp.at('2100-01-01 00:01:50+00'), alter_queue('two', max_running => 1);
 select is(pg_temp.delay('two'), 20000, 'a new max_running counts the rest of a lease');
+
+select create_queue('late', visibility_timeout => '30 s');
+select pg_temp.put_group('u v', null, 'late'), pg_temp.take('late', 1);
+select pg_temp.at('2100-01-01 00:02:00+00'), alter_queue('late', max_running => 1);
+select is(pg_temp.delay('late'), 20000, 'so does the first max_running of a queue');
 
 select * from finish();
 rollback;
