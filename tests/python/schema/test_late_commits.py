@@ -311,12 +311,15 @@ def test_the_recovery_keeps_the_lease_of_a_running_job(queue):
     producer = queue.open_producer()
     conn.execute("select enqueue('q')")
     running = conn.execute("select job_id, token from claim('q', 'w')").fetchone()
+    run_at = "select run_at from jobs where job_id = %s"
+    was_due_at = scalar(conn, run_at, running[0])
     queue.work(4)
     queue.pause_sweeps()
     producer.execute("commit")
 
     queue.sleep(1)
     assert queue.claim(10) == ["late"]
+    assert scalar(conn, run_at, running[0]) == was_due_at
     assert scalar(conn, "select ack(%s, %s)", *running) == "acked"
 
 
