@@ -170,7 +170,8 @@ select is(
 
 -- A schedule enqueues the first grouped job of a queue.
 select create_queue('ticks');
-select schedule('s', 'ticks', every => '1 min', payload => '"tick"', group_key => 'g');
+select schedule('s', 'ticks', every => '1 min', payload => '"tick"', group_key => 'g',
+  misfire => 'all');  -- The latest tick could be one that is due in a few milliseconds.
 select set_config('test.ahead', '200 s', true);
 select is(pg_temp.take('ticks'), 'tick', 'the claim that fires the tick returns the job');
 
