@@ -134,7 +134,7 @@ def test_last_attempts_do_not_stop_the_prefetch_of_other_queues(client, conn, af
     work = Work()
     work.go.clear()
     client.enqueue("q", 0)
-    worker = Worker(client, {"q": work.sync, "once": work.sync}, concurrency=1)
+    worker = Worker(client, {"q": work.sync, "once": work.sync}, concurrency=1, listen=False)
     with running(worker):
         work.wait(1)
         client.enqueue("once", 1, max_attempts=1, run_at=datetime.now(UTC) - timedelta(hours=1))
