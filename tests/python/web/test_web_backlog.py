@@ -165,6 +165,7 @@ def test_pages_read_no_more_beside_a_larger_backlog(client, conn, rows_read):
 @pytest.mark.parametrize("order", ["", "&after=0"])
 @pytest.mark.usefixtures("client")
 def test_a_search_that_runs_out_of_time_can_be_continued(database, conn, monkeypatch, order):
+    add_dead(conn, 700, "KeyError")  # in either order, the first statement finds nothing
     for _ in range(3):
         add_dead(conn, 60, "MailboxFull")
         add_dead(conn, 700, "KeyError")
