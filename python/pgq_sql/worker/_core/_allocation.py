@@ -161,9 +161,10 @@ def by_weight(
 def _combined(
     drawn: Sequence[QueuePoller], can_combine: Callable[[QueuePoller], bool]
 ) -> list[QueuePoller]:
-    """Of the draws that can be combined, give every `COMBINED_CALLS` to the first one's queue.
+    """Return a queue for each draw, so that fewer queues get the same number of calls.
 
-    That queue was drawn like the others, so the average shares do not change.
+    The draws that can be combined are split into sets of `COMBINED_CALLS`. A whole set goes to the
+    queue of its first draw, which is random, so the average shares do not change.
     """
     single: list[QueuePoller] = []
     combined: list[QueuePoller] = []
