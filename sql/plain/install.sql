@@ -1,7 +1,7 @@
--- Installs release 0013 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0014 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0013 or a later release.
+-- setting. It does nothing if the schema is already at 0014 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -147,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011,0012,0013}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011,0012,0013,0014}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -229,11 +229,14 @@ set local pgq_install.added_functions = '{
 "_add_dependencies(bigint[],bigint[])", "_add_ended_children(bigint[],jsonb)",
 "_add_error_details(bigint,jsonb)", "_add_job(queue,job_request)",
 "_add_lane(bigint,boolean,boolean)", "_add_to_series(bigint,timestamp with time zone,jsonb)",
-"_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
-"_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
+"_add_to_tasks(bigint,timestamp with time zone,jsonb)",
+"_admit_candidates(bigint,text[],tid[],integer,timestamp with time zone,timestamp with time zone)",
+"_advance_heads(bigint)", "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
 "_advice_lock_key(text,bigint)", "_advice_session_state()",
-"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
+"_align_window(bigint,interval,interval)", "_all_lanes()",
+"_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)",
+"_apply_definition(declared_schedule,schedule_definition)", "_apply_grants()", "_apply_import()",
 "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
 "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
@@ -247,9 +250,11 @@ set local pgq_install.added_functions = '{
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
 "_await_predecessor(bigint,bigint)", "_awaits_commit(queue)",
-"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
+"_backlog(bigint,integer,timestamp with time zone)",
+"_backlog_advice(bigint,timestamp with time zone)", "_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
+"_batch_clock(timestamp with time zone)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
 "_begin_claim(text,text,integer,interval,bigint,bigint)", "_begin_move()",
 "_begin_sweep(text,integer)",
@@ -257,19 +262,21 @@ set local pgq_install.added_functions = '{
 "_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
 "_bucket_is_free(bigint,timestamp with time zone)",
 "_bucket_lock_key(bigint,timestamp with time zone)", "_budget()", "_budget_is_per_queue(integer)",
-"_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_can_replay(jsonb)",
-"_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
+"_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_caller_has(text)",
+"_can_replay(jsonb)", "_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
 "_cancel_dependent(job,bigint)", "_cancel_if_queued(bigint)", "_cancel_locked(bigint[])",
-"_cancel_subtree(bigint,boolean)", "_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
-"_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])",
+"_cancel_older_holder(done_job)", "_cancel_subtree(bigint,boolean)",
+"_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
+"_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])", "_cancelled_with(bigint[])",
 "_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
 "_carry_crash_count(bigint,bigint)", "_cause_has_returned(bigint)", "_cause_kept_until(bigint)",
 "_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
 "_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
+"_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)",
 "_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
 "_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
 "_check_bound(integer)", "_check_bulk_caller()", "_check_caller(regproc)",
-"_check_choice(text,text,text[])", "_check_counts(jsonb)",
+"_check_choice(text,text,text[])", "_check_costs(bigint,jsonb[],boolean)", "_check_counts(jsonb)",
 "_check_dead_selection(bigint[],text,integer)",
 "_check_dedup(text,text,interval,interval,boolean,bigint)",
 "_check_duration(text,interval,boolean)", "_check_edited_job(schedule,schedule)",
@@ -277,41 +284,37 @@ set local pgq_install.added_functions = '{
 "_check_import()", "_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)",
 "_check_job_filter(jsonb)", "_check_job_option(text,jsonb)",
 "_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])",
-"_check_lease(text,interval)", "_check_limits(text,integer,integer,interval,integer,text)",
-"_check_links(bigint[],text)", "_check_move(text[])", "_check_node(jsonb,integer,integer)",
-"_check_not_null(text,anyelement)", "_check_options(jsonb)", "_check_other_job_options(jsonb)",
-"_check_pattern(text)", "_check_period(text,interval)",
-"_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
-"_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
+"_check_lease(text,interval)", "_check_limit_record(jsonb)",
+"_check_limits(text,integer,integer,interval,integer,text)", "_check_links(bigint[],text)",
+"_check_move(text[])", "_check_node(jsonb,integer,integer)", "_check_not_null(text,anyelement)",
+"_check_options(jsonb)", "_check_other_job_options(jsonb)", "_check_pattern(text)",
+"_check_period(text,interval)", "_check_queue_list(text[],integer[],boolean[])",
+"_check_queue_name(text)", "_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
+"_check_restored_job(bigint)",
 "_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
 "_check_schedule_owner(schedule_declaration,jsonb)", "_check_schedule_record(jsonb)",
 "_check_schedule_runs(schedule,timestamp with time zone)",
 "_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
 "_check_step_record(jsonb)", "_check_stranded_work(queue)", "_check_task_counts(jsonb)",
-"_check_times(text,interval,text)", "_check_topic(text)",
+"_check_times(text,interval,text)", "_check_topic(text)", "_checked_definition(jsonb)",
 "_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
-"_checked_request(job_request)",
+"_checked_request(job_request)", "_checked_schedule(schedule,jsonb)", "_child_obstacle(bigint)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)",
-"_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)",
+"_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)",
 "_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)", "_claim_budget_bytes()",
 "_claim_budget_rows()",
 "_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])",
-"_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)",
-"_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
-"_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
 "_claim_made_progress(bigint)", "_claim_must_maintain(bigint,boolean)",
 "_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)",
 "_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
-"_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
 "_cleanup_item(bigint,bigint,text,text,boolean)", "_clear_progress(bigint)",
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
-"_commit_check_interval()", "_complete_request(queue,job_request)",
-"_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
-"_copy_errors(bigint,bigint)", "_cost_of_ending()", "_cost_of_review()",
+"_commit_check_interval()", "_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
+"_cost_of_ending()", "_cost_of_review()",
 "_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)",
 "_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
 "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
@@ -319,42 +322,42 @@ set local pgq_install.added_functions = '{
 "_crash_findings()", "_crash_limit(bigint)", "_crashes_until_isolated()",
 "_cron_days(bigint[],date)", "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
 "_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
-"_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
+"_dead_letter_exhausted(bigint[])", "_dead_letter_expired(bigint[])",
+"_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
 "_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
 "_death_findings()",
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
 "_declaration_items(schedule_declaration,jsonb[],boolean)",
-"_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
-"_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
-"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])",
-"_deferred_link_flags()", "_defers_maintenance()", "_delete_dead_jobs(bigint[])",
-"_delete_done_job(bigint)", "_delete_dormant_schedules(text[])",
+"_declaration_status(schedule_declaration)", "_declare_definition(jsonb,text,text[])",
+"_declare_schedule(schedule_declaration,jsonb)", "_declined_locks()",
+"_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)", "_defer_link_flag(bigint)",
+"_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])", "_defers_maintenance()",
+"_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)", "_delete_dormant_schedules(text[])",
 "_delete_expired_history(regclass,date,integer)", "_delete_for_replace(bigint)",
-"_delete_history(regclass,date)", "_delete_links(bigint[])",
-"_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
-"_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
-"_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)", "_doublings(double precision)",
-"_drop_legacy_tables()", "_drop_queue(queue,boolean)",
-"_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
-"_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
-"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)",
-"_ended_transactions()",
-"_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
-"_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
-"_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
-"_evaluate_dependencies(bigint[],bigint)", "_evaluate_deps(bigint[])",
-"_evaluate_group_heads(queue,text[])", "_evaluate_lane_heads(bigint,integer)",
+"_delete_links(bigint[])", "_delete_moved_queues(bigint[],bigint[],integer)",
+"_delete_moved_schedules(text[])", "_delete_queue_rows(bigint,integer)", "_delete_schedule(text)",
+"_delete_side_rows(bigint[])", "_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)",
+"_doublings(double precision)", "_drop_legacy_tables()", "_drop_queue(queue,boolean)",
+"_due_before_wait(bigint,timestamp with time zone)",
+"_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)",
+"_duration_option(jsonb,text,boolean)", "_early_objects()",
+"_end_leases(bigint[],interval[],text[],bigint[],boolean)", "_end_of_waits(bigint,text[])",
+"_end_wait(bigint,text,text,text)", "_ended_by_lease(text)", "_ended_transactions()",
+"_enqueue_each(queue,job_request[],text[])", "_enqueue_request(text,job_request)",
+"_enqueue_tick(schedule,timestamp with time zone)", "_epoch_lock_key()", "_error_group(text)",
+"_error_message(text)", "_error_pattern(text)", "_evaluate_dependencies(bigint[],bigint)",
 "_evaluate_next_in_groups(queue,text[],bigint)", "_evaluate_next_in_lanes(bigint,integer,bigint)",
 "_excess_privileges()", "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])",
-"_expected_indexes()", "_expire_in_batches(integer,integer)",
+"_expected_indexes()", "_expire_dormant_schedules(integer)", "_expire_in_batches(integer,integer)",
 "_expire_in_queue(bigint,integer,boolean)", "_expire_oldest_jobs(integer)",
 "_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
-"_expired_legacy_tables(date)", "_expires_for(bigint,bigint)",
-"_expiry_checked_at(bigint,timestamp with time zone)", "_expiry_days(regclass)", "_expiry_error()",
-"_expiry_errors(bigint[])", "_expiry_overlap()", "_explain_backlog(job,timestamp with time zone)",
+"_expires_for(bigint,bigint)", "_expiry_checked_at(bigint,timestamp with time zone)",
+"_expiry_days(regclass)", "_expiry_error()", "_expiry_errors(bigint[])", "_expiry_overlap()",
+"_explain_backlog(job,timestamp with time zone)",
 "_explain_group(queue,job,timestamp with time zone)",
 "_explain_limits(queue,timestamp with time zone)", "_explain_links(bigint,bigint,text)",
+"_explain_named_limits(bigint,bigint,timestamp with time zone)",
 "_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_export_records(bigint[])", "_export_schedules(text[])",
 "_exported_jobs(bigint[],timestamp with time zone)", "_exported_schedules(bigint[])",
@@ -370,32 +373,32 @@ set local pgq_install.added_functions = '{
 "_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
 "_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)",
-"_first_lane(bigint)", "_first_signal(bigint,text[])", "_fits(jsonb,integer)",
-"_fixed_interval(interval)", "_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])",
-"_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
-"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()",
+"_first_lane(bigint)", "_first_parked(bigint,text,bigint,timestamp with time zone)",
+"_first_signal(bigint,text[])", "_fits(jsonb,integer)", "_fixed_interval(interval)",
+"_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])", "_flag_links_on_replica()",
+"_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])", "_flush_wal()",
+"_follow_up_findings()", "_follow_up_option_names()",
 "_follow_up_queues(bigint[],timestamp with time zone)", "_follow_up_request(jsonb)",
-"_forget_lost_jobs()", "_forget_old_declarations(timestamp with time zone)",
-"_forward_external_ids(bigint,bigint)", "_forward_side_rows(bigint,bigint,boolean)",
-"_forward_steps(bigint,bigint,integer)", "_free_slots(queue,text)", "_function_findings()",
-"_function_hashes()", "_granted_privileges()",
+"_forget_counted_starts(bigint,boolean)", "_forget_lost_jobs()",
+"_forget_old_declarations(timestamp with time zone)", "_forward_external_ids(bigint,bigint)",
+"_forward_side_rows(bigint,bigint,boolean)", "_forward_steps(bigint,bigint,integer)",
+"_free_slots(queue,text)", "_free_tenant_slots(bigint[])", "_frequent_attempts()",
+"_function_findings()", "_function_hashes()", "_granted_privileges()",
 "_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_group_can_start(queue,text,timestamp with time zone)", "_group_findings()",
-"_group_is_blocked(bigint,text)",
+"_group_cursors(bigint)", "_group_findings()", "_group_is_blocked(bigint,text)",
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
 "_group_limits_swept_until()", "_group_lock_key(bigint,text)",
-"_group_may_start(queue,text,timestamp with time zone,bigint)",
+"_group_may_start(queue,text,timestamp with time zone,bigint)", "_group_position(job)",
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_handle_failover()",
 "_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
-"_has_failed(job)", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
-"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_months(interval)",
-"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
-"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
-"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
+"_has_failed(job)", "_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
+"_has_late_jobs(bigint)", "_has_months(interval)", "_has_other_privileges(oid)",
+"_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
+"_has_queued_jobs(bigint,text,timestamp with time zone)", "_has_rate(text)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)", "_has_succeeded(bigint)",
 "_has_successor(declared_schedule,timestamp with time zone)",
@@ -403,9 +406,11 @@ set local pgq_install.added_functions = '{
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
 "_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
-"_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
-"_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
-"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
+"_holder_lookahead()", "_holders_in_group(bigint,text,timestamp with time zone)",
+"_holding_limits(queue,timestamp with time zone)", "_id_as_number(jsonb)",
+"_idle_capacity(jsonb,text[])", "_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)",
+"_import_committed()", "_import_expired_leases()", "_import_external_ids()",
+"_import_groups(bigint[])", "_import_keys()", "_import_limits()", "_import_lines_read()",
 "_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
 "_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
 "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
@@ -423,22 +428,27 @@ set local pgq_install.added_functions = '{
 "_is_due_soon(timestamp with time zone,timestamp with time zone)",
 "_is_frequent(schedule,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_key_held(bigint,text)",
-"_is_letter_link(boolean,text)", "_is_maintained_by_others(bigint)", "_is_moving()",
-"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
+"_is_letter_link(boolean,text)", "_is_live_declarer(text,timestamp with time zone)",
+"_is_maintained_by_others(bigint)", "_is_moving()",
+"_is_number_between(jsonb,numeric,numeric,boolean)",
+"_is_of_service(declared_schedule,text,text,text[])", "_is_open_to_public()",
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
 "_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
 "_is_queue_pattern(text)", "_is_read_committed()", "_is_refunded(bigint,bigint)",
-"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
-"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
-"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
-"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_same_application(schedule_declaration,text,text[])",
+"_is_same_service(text,text[],text,text[])", "_is_small_json(jsonb)",
+"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)",
+"_is_tenant(bigint,text)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
+"_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
+"_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
-"_is_valid_key(text)",
+"_is_valid_key(text)", "_is_valid_place(limit_place,timestamp with time zone)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
 "_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
-"_job_bytes(bigint)",
+"_job_backoff(integer,text,double precision,interval,interval,numrange,queue)",
+"_job_bytes(bigint)", "_job_cost(jsonb,text)",
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
@@ -450,52 +460,57 @@ set local pgq_install.added_functions = '{
 "_keeps_position(job,job_request,timestamp with time zone)",
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
-"_known_options()", "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)",
-"_lane_lock_key(bigint)", "_lane_sample_size()",
-"_lane_sweep_is_due(mark,timestamp with time zone)",
+"_known_options()", "_lane_has_side_rows(lane)", "_lane_heads(bigint,timestamp with time zone)",
+"_lane_id(bigint,integer)", "_lane_lock_key(bigint)", "_lane_sample_size()",
+"_lane_sweep_is_due(mark,timestamp with time zone)", "_last_attempt_error(bigint)",
+"_last_excess_start(timestamp with time zone[],bigint[],bigint)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)", "_last_sweep_at()", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
-"_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
+"_lease_end(job)",
+"_lease_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint,text[])",
+"_letter_of(bigint)", "_letter_options(jsonb)",
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
-"_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)",
-"_limits_lock_key_0003(bigint)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
-"_link_dependencies(bigint[],bigint[])", "_link_lock_key()",
-"_link_new_jobs(bigint[],bigint,bigint[],text,job)", "_link_predecessor(bigint,bigint,job_request)",
-"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
-"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
-"_live_state(job,timestamp with time zone)",
+"_like_pattern(text)", "_limit_findings()", "_limit_lock_key(bigint)",
+"_limit_state(text,timestamp with time zone)",
+"_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)",
+"_limited_until(queue)", "_limits_of_queues(bigint[])", "_link_committed()",
+"_link_dead_letter(bigint,bigint,text)", "_link_dependencies(bigint[],bigint[])",
+"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
+"_link_predecessor(bigint,bigint,job_request)", "_link_request(bigint[],job_request,job)",
+"_linked_children(bigint,bigint,integer,integer)", "_linked_parent(bigint)", "_listing_hint(jsonb)",
+"_live_dead_or_gone(bigint)", "_live_state(job,timestamp with time zone)",
 "_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)", "_lock_batch(bigint[],bigint[])",
 "_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
 "_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
 "_lock_group_batch(queue,text,timestamp with time zone,integer)", "_lock_is_free(bigint)",
-"_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)",
-"_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
-"_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
-"_lock_named_predecessor(bigint,bigint)", "_lock_oldest_dead_jobs(text,integer,bigint[])",
-"_lock_queue_table(boolean)",
+"_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)", "_lock_limit_usage(queue)",
+"_lock_limits(text,boolean,boolean)", "_lock_named_predecessor(bigint,bigint)",
+"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)",
 "_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)",
 "_locks_left()", "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
 "_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
-"_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
-"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_pausing(bigint)",
-"_maintenance_is_unfinished(bigint)",
+"_maintain_for_claim(bigint)", "_maintain_if_due(bigint)", "_maintenance_failed_at(bigint)",
+"_maintenance_interval()", "_maintenance_is_due(bigint,timestamp with time zone)",
+"_maintenance_is_pausing(bigint)", "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)",
-"_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
-"_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()", "_max_maintenance_pause()",
-"_max_refunded_stops()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
-"_max_tested_buckets()", "_may_be_suspect(text)",
-"_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
-"_member_jobs(bigint[])", "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
-"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
-"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_mark_evaluated(bigint,bigint)", "_masked_error(text,boolean,boolean)",
+"_matching_jobs(jsonb,bigint,integer)", "_max_cost()", "_max_crashes_error(bigint)",
+"_max_drained_lanes()", "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()",
+"_max_integer()", "_max_maintenance_pause()", "_max_refunded_stops()",
+"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
+"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
+"_mean_failed_seconds(task_minute)", "_member_jobs(bigint[])", "_merge_candidates(bigint[],tid[])",
+"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
+"_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_limit_lock_key(text)", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
 "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
+"_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
 "_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)",
 "_next_tick(bigint[],interval,text,timestamp with time zone)", "_next_token(bigint,bigint)",
@@ -504,82 +519,86 @@ set local pgq_install.added_functions = '{
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
 "_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_findings()",
 "_notify_if_idle(bigint)", "_notify_job_queues(bigint[])",
-"_notify_of_jobs(bigint,boolean,boolean)", "_notify_queue_change(queue,boolean)",
-"_notify_running(bigint[])", "_notify_waiters()", "_now()",
+"_notify_of_jobs(bigint,boolean,boolean)", "_notify_of_tick(schedule)",
+"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)",
-"_open_write_budget()", "_option_keys()", "_order_candidates(bigint[],tid[],boolean)",
+"_order_candidates(bigint[],tid[],boolean)", "_outage(queue,timestamp with time zone)",
 "_outbox_attempts()", "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
-"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
+"_own_place(bigint,text[],timestamp with time zone)", "_own_run_at(job)",
+"_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
 "_park_blocked_groups(queue,integer,bigint,boolean)", "_park_dependents(bigint[])",
-"_park_group_backlog(queue,integer)",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_parked_groups(queue,integer,timestamp with time zone)", "_parse_cron(text)",
 "_parse_cron_field(text,integer)", "_pass_to_predecessor(loose_end,bigint,boolean)",
-"_pause_end(bigint)", "_pause_sweeps(bigint,interval)", "_payload_bytes(jsonb,jsonb)",
+"_pass_wait_deadline(bigint,text)", "_pause_end(bigint)", "_payload_bytes(jsonb,jsonb)",
 "_pending_cancellations(bigint)", "_pending_link_flags()",
-"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)", "_place_timeout()",
+"_places_ahead(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
-"_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
-"_prepare_claim(text,text,integer,interval,bigint)", "_prepare_first_registration()",
-"_preview_dependents(bigint[])", "_priority_of(bigint)", "_privilege_findings()",
-"_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
-"_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
-"_purge_by_own_retention(bigint,integer)",
+"_postponed_side_rows(bigint[])", "_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
+"_prepare_first_registration()", "_preview_dependents(bigint[])", "_priority_of(bigint)",
+"_privilege_findings()", "_producer_clock(bigint)",
+"_producer_horizon(bigint,timestamp with time zone)", "_prune_parked_ranks(bigint,text,bigint)",
+"_prune_schedule(text,timestamp with time zone)", "_prune_unlisted(text)",
+"_publish_each(queue[],job_request)", "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
 "_purge_dead_jobs(queue,integer)",
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
 "_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)",
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
-"_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
-"_queue_tail(bigint,timestamp with time zone)", "_queues_to_export(text[])",
-"_rank_lock_key(timestamp with time zone,integer)", "_read_dead_letter(bigint)",
-"_reader_findings()", "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
-"_ready_jobs(bigint,integer,timestamp with time zone)", "_ready_jobs_go_first(bigint)",
-"_recent_death_findings()", "_recent_history(bigint[],timestamp with time zone,integer)",
+"_queue_limits(bigint)", "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()",
+"_queue_run_limit(bigint)", "_queue_tail(bigint,timestamp with time zone)",
+"_queues_of_limits(text[])", "_queues_of_service(declared_schedule)", "_queues_to_export(text[])",
+"_rank_lock_key(timestamp with time zone,integer)", "_rate_limited_until(queue,throttle)",
+"_read_dead_letter(bigint)", "_reader_findings()",
+"_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
+"_ready_jobs(bigint,integer,timestamp with time zone)", "_recent_death_findings()",
+"_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
+"_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
 "_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
-"_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
 "_record_declarer(schedule_report,timestamp with time zone)", "_record_discarded_jobs(bigint[])",
 "_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
-"_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
 "_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
 "_record_follow_up(bigint,bigint,text,bigint)",
 "_record_group_limit_sweep(timestamp with time zone)",
 "_record_link_outcome(bigint[],text,jsonb[],text[])",
 "_record_maintenance_failure(bigint,timestamp with time zone)",
-"_record_moved_jobs(bigint[],integer)",
+"_record_moved_jobs(bigint[],integer)", "_record_parked_ranks(bigint[])",
 "_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)",
 "_record_progress(bigint)", "_record_replacement(bigint,bigint,text)",
 "_record_reported_failures(bigint[])", "_record_side_row_sweep(timestamp with time zone)",
 "_record_start(bigint,bigint,timestamp with time zone)", "_record_stopped_attempts(bigint[])",
-"_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
-"_record_unknown_task(bigint,bigint)", "_recover_late_jobs(bigint,integer)",
+"_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unknown_task(bigint,bigint)",
+"_recover_late_jobs(bigint,integer)", "_recover_leases(bigint[],bigint[],text[],bigint[])",
 "_recovery_cursor_id(bigint)", "_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
 "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
 "_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
-"_rejoin_absent_parent(bigint[],bigint)", "_release_advice_lock()",
+"_rejoin_absent_parent(bigint[],bigint)", "_relation_classes()", "_release_advice_lock()",
 "_release_keys(loose_end[],boolean)", "_release_keys_and_slots(loose_end[],boolean)",
-"_release_suspects(bigint[],text)", "_release_to_wait(bigint,bigint,timestamp with time zone)",
-"_released_failures(bigint)", "_remove_drained_lanes(bigint,integer)",
-"_remove_jobs(bigint,boolean)", "_renew_budget(text)", "_renewable_rows(integer)", "_repair()",
-"_repair_job_links(bigint[],integer)", "_replace_job(job,queue,job_request)",
-"_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
-"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_parents(job[])",
-"_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
-"_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
+"_release_suspects(bigint[],text)", "_release_ticks(text)",
+"_release_to_wait(bigint,bigint,timestamp with time zone)", "_released_failures(bigint)",
+"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
+"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
+"_replace_job(job,queue,job_request)", "_replacement_committed()",
+"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
+"_reported_until(text)", "_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])",
+"_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
+"_require_group_key(text)", "_require_limits(text[])", "_require_live_jobs(bigint[])",
+"_require_read_committed(text)", "_required_privileges()",
 "_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
-"_reserve_outbox_keys(queue,jsonb[])", "_reserve_writes(integer)",
-"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
+"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
-"_restart_period(declared_schedule,boolean,timestamp with time zone)",
+"_resolve_schedule(text)", "_restart_period(declared_schedule,boolean,timestamp with time zone)",
 "_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
 "_restore_dependents(bigint[])", "_restore_links(bigint[])", "_restore_obstacle(done_job,bigint[])",
 "_restore_queue_lanes(bigint)", "_retry_error(bigint,timestamp with time zone,text)",
@@ -602,28 +621,28 @@ set local pgq_install.added_functions = '{
 "_sample_retrying_by_error(bigint[])", "_sampling_lock_key(bigint)",
 "_scale_sample(bigint,bigint,bigint)",
 "_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)",
-"_scan_dead_letters(bigint,integer)", "_scan_in_order(queue,integer,boolean,integer,boolean)",
-"_scan_in_turn(queue,integer,boolean,boolean,bigint)",
-"_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
-"_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
-"_schedule_dead_purges(bigint[])", "_schedule_edited()", "_schedule_findings()",
+"_scan_dead_letters(bigint,integer)", "_scan_in_turn(queue,integer,boolean,boolean,bigint)",
+"_scan_jobs(jsonb,bigint[],bigint,integer,text[])", "_scan_substates(bigint[],integer,boolean)",
+"_schedule_conflicts(timestamp with time zone)", "_schedule_dead_purges(bigint[])",
+"_schedule_declarers(text,timestamp with time zone)", "_schedule_edited()", "_schedule_findings()",
 "_schedule_from_json(jsonb)",
 "_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
-"_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
-"_schema_functions()", "_schema_relations()", "_search_history_index(jsonb,integer)",
-"_search_jobs(jsonb,bigint,integer,bigint,integer)", "_search_payload_index(text,jsonb,integer)",
-"_search_state_index(jsonb,integer)", "_seconds(double precision)",
-"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_advice_state(jsonb)",
-"_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
-"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
-"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
-"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
-"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
-"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
-"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_set_write_limit(bigint)",
+"_schedule_state_columns()", "_schema_comment()", "_schema_functions()", "_schema_relations()",
+"_search_history_index(jsonb,integer)", "_search_jobs(jsonb,bigint,integer,bigint,integer)",
+"_search_payload_index(text,jsonb,integer)", "_search_state_index(jsonb,integer)",
+"_seconds(double precision)", "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)",
+"_set_advice_state(jsonb)", "_set_budget(jsonb)",
+"_set_declarer(declared_schedule,text,text[],text)", "_set_deferred_link_flags(bigint[])",
+"_set_deferred_maintenance(boolean)", "_set_import_lines_read(bigint)",
+"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
+"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
+"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
+"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
+"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
 "_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_crashes(bigint[],bigint[],text[],interval[])",
+"_settle_failures(bigint[],bigint[],text[],interval[],boolean)",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
 "_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
@@ -637,7 +656,8 @@ set local pgq_install.added_functions = '{
 "_starts_with_blocked_groups(queue)", "_starts_with_expired_job(bigint,timestamp with time zone)",
 "_state_names()", "_step_failure_value(step_failure)", "_step_findings(bigint[])",
 "_steps_digest(bigint)", "_still_matching(jsonb,bigint[])", "_storage_classes(boolean)",
-"_storage_findings()", "_store_side_options(bigint[],jsonb)",
+"_storage_findings()", "_store_definition(jsonb,text,text[],timestamp with time zone)",
+"_store_schedule(schedule,jsonb,timestamp with time zone)", "_store_side_options(bigint[],jsonb)",
 "_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
 "_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
 "_subtree_ids(bigint[])", "_successor(bigint)",
@@ -650,13 +670,13 @@ set local pgq_install.added_functions = '{
 "_sweep_group_limits(integer)", "_sweep_history()", "_sweep_is_done(bigint,double precision)",
 "_sweep_job_retentions(integer)", "_sweep_keys(bigint,integer,boolean)",
 "_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
-"_sweep_locks_tried()", "_sweep_pause_end(bigint)", "_sweep_position()",
-"_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
-"_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
-"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
-"_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)", "_sweep_suspects(integer)",
-"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
-"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
+"_sweep_queues(bigint[],integer)", "_sweep_retry_states(integer)", "_sweep_run_limits(integer)",
+"_sweep_second(double precision)", "_sweep_side_rows(integer)",
+"_sweep_side_table(regclass,integer,interval,text[],name)", "_sweep_step_failures(integer)",
+"_sweep_steps(integer)", "_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)",
+"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
+"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
 "_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
@@ -669,7 +689,7 @@ set local pgq_install.added_functions = '{
 "_try_lock_ready(tid[],integer,timestamp with time zone)", "_try_share_limits(bigint)",
 "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()", "_turn_parked_dependency()",
 "_turn_parked_group()", "_turn_queued()", "_turn_unparked()", "_unambiguous_pattern(text,integer)",
-"_unblock_dead_jobs(bigint,integer)", "_undo_crash(crash_count)",
+"_unblock_dead_jobs(bigint,integer)", "_unclaim(bigint[],bigint[])", "_undo_crash(crash_count)",
 "_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
@@ -679,35 +699,39 @@ set local pgq_install.added_functions = '{
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
-"_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
+"_waiting_groups(bigint,timestamp with time zone)",
+"_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_waits_for_job(bigint,bigint)", "_waits_without_deadline(bigint,timestamp with time zone)",
 "_wake_groups(queue,text)", "_wake_job(bigint)",
 "_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
-"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
-"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
-"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
+"_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
+"_warn_of_follow_up_queue(text,text)", "_warn_of_missing_limits(bigint[])",
+"_warn_of_repeated_work(bigint[])", "_warn_of_suspended_jobs(bigint[])", "_was_claimed(bigint)",
 "_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
-"_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
-"_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
-"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
-"_write_limit_for(integer,bigint)", "_writes_left()", "_writes_until(bigint)",
-"_written_by_this_xact(xid)", "_yield_slot_to_children(bigint)",
+"_with_parent_mark()", "_with_postponed_side_rows(bigint[])",
+"_within_lock_share(text,integer,integer)", "_without_causes(text)",
+"_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)", "_without_keys(jsonb,text[])",
+"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_write_limit_for(integer,bigint)",
+"_writes_until(bigint)", "_written_by_this_xact(xid)", "_yield_slot_to_children(bigint)",
 "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
+"alter_group_limits(text,text,integer,integer,interval,text[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
-"announce_stop(bigint[],bigint[])", "begin_action(text)", "begin_step(bigint,bigint)",
-"blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
+"announce_stop(bigint[],bigint[])", "apply_task_options(bigint[],bigint[],jsonb)",
+"backlog_limits()", "begin_action(text)", "begin_step(bigint,bigint)", "blocked_groups()",
+"cancel(bigint,boolean)", "cancel_tree(bigint)",
 "change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
 "child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
-"claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
-"count_dead_letters(text,integer)", "count_jobs(text,text)", "count_matching(jsonb,integer)",
-"count_matching_by_error(jsonb,integer)", "count_retrying_by_error(jsonb,integer)",
-"count_substates(text,integer)", "crashing_jobs()",
+"claim_group(text,text,integer,interval)", "count_children(bigint[])",
+"count_dead_by_error(text,integer)", "count_dead_letters(text,integer)", "count_jobs(text,text)",
+"count_matching(jsonb,integer)", "count_matching_by_error(jsonb,integer)",
+"count_retrying_by_error(jsonb,integer)", "count_substates(text,integer)", "crashing_jobs()",
+"create_limit(text,bigint,interval)",
 "create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
 "dead_letter(bigint,bigint,text)", "dead_letter_job(bigint,text)",
 "dead_letter_many(bigint[],bigint[],text[])",
 "declare_schedules(text,jsonb[],text[],boolean,boolean)", "deliver_outbox(text,jsonb[],interval)",
-"discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()",
+"discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()", "drop_limit(text)",
 "drop_queue(text,boolean)", "end_action(text,text)",
 "enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)",
 "enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
@@ -716,17 +740,19 @@ set local pgq_install.added_functions = '{
 "export_jobs(text[],jsonb)", "fail_step(bigint,bigint,text,integer,text,text,jsonb,text)",
 "find_jobs(jsonb,bigint,integer)", "get_external_ids(bigint)", "get_job(bigint)",
 "get_job_by_external_id(text,text)", "get_job_errors(bigint)", "get_job_options(bigint)",
-"get_keep_dead(bigint)", "get_progress(bigint)", "get_result(bigint)", "get_retry_state(bigint)",
-"get_started_at(bigint)", "get_step_failures(bigint)", "get_steps(bigint)", "get_waits(bigint)",
-"grant_access(name,text)", "heartbeat(bigint,bigint,interval,jsonb)",
-"heartbeat_many(bigint[],bigint[],interval[],jsonb[])", "import_jobs(text[],jsonb)",
-"job_links(bigint,integer)", "job_moved_to(bigint)", "largest_groups(text,integer,integer)",
-"list_jobs(text,text,text,jsonb,bigint,integer)", "list_workers(text)", "min_client_version()",
-"next_run_at(text)", "next_runs(text,interval,text,integer,timestamp with time zone)",
-"pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
-"pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
-"pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
-"pop(text,integer)", "preview_cancel(bigint[])", "promote(bigint)",
+"get_keep_dead(bigint)", "get_progress(bigint)", "get_queue_limits(text[])", "get_result(bigint)",
+"get_retry_state(bigint)", "get_started_at(bigint)", "get_step_failures(bigint)",
+"get_steps(bigint)", "get_waits(bigint)", "grant_access(name,text)",
+"heartbeat(bigint,bigint,interval,jsonb)", "heartbeat_many(bigint[],bigint[],interval[],jsonb[])",
+"import_jobs(text[],jsonb)", "job_links(bigint,integer)", "job_moved_to(bigint)",
+"largest_groups(text,integer,integer)", "list_jobs(text,text,text,jsonb,bigint,integer)",
+"list_limits()", "list_workers(text)", "min_client_version()", "next_run_at(text)",
+"next_runs(text,interval,text,integer,timestamp with time zone)", "pause_children(bigint)",
+"pause_group(text,text,timestamp with time zone,interval)", "pause_limit(text,interval)",
+"pause_limits(text[],interval)", "pause_queue(text)",
+"pause_queue_until(text,timestamp with time zone,interval)", "pause_schedule(text)",
+"poll_queues(text[])", "poll_queues_expecting_commits(text[])", "pop(text,integer)",
+"preview_cancel(bigint[])", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
 "purge_history(text,integer)", "purge_queue(text)", "queue_metrics()",
 "queue_series(text,interval,interval)", "queue_stats(text,integer)", "raise_epoch(bigint)",
@@ -746,7 +772,8 @@ set local pgq_install.added_functions = '{
 "save_retry_state(bigint,bigint,integer,jsonb,text)", "save_step(bigint,bigint,text,jsonb)",
 "schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)",
 "schema_version()", "set_group_limits(text,text,integer,integer,interval)",
-"set_remote_subscriptions(integer,text[])", "set_shard(integer)", "set_storage(text)",
+"set_limit(text,bigint,interval)", "set_remote_subscriptions(integer,text[])", "set_shard(integer)",
+"set_storage(text)",
 "settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)",
 "shard_number()", "signal(bigint,text,jsonb)", "signal_by_external_id(text,text,text,jsonb)",
 "stall_metrics()", "subscribe(text,text)", "suspend(bigint)", "sweep(integer)",
@@ -771,62 +798,83 @@ set local pgq_install.other_functions = '{
 "_check_items(bigint[],bigint[],text[])", "_check_key(text,text,interval,interval,boolean,bigint)",
 "_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
 "_check_letter(bigint,text,jsonb,jsonb)",
+"_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)",
 "_claim_grouped(text,text,integer,interval,boolean,boolean,integer)",
 "_claim_in_order(text,text,integer,interval,boolean,boolean,integer)",
+"_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_limited(text,text,integer,interval,boolean,boolean)",
+"_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
 "_claim_past_suspects(text,text,integer,integer,interval,boolean)",
 "_claim_within_bytes(text,text,integer,interval,boolean,boolean)",
+"_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_clock_change(text,timestamp with time zone,timestamp with time zone)",
+"_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
 "_count_by_error(jsonb,integer)", "_dead_family(bigint[],boolean)",
 "_dead_ids(bigint[],text,integer)",
 "_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
-"_defer_suspects(bigint[],text)", "_depend(bigint[],bigint[])", "_descend(bigint[])",
-"_dims(anyarray)", "_done_day(timestamp with time zone)", "_enqueue_follow_up(job,text,text)",
+"_defer_suspects(bigint[],text)", "_deferred_link_flags()", "_delete_history(regclass,date)",
+"_depend(bigint[],bigint[])", "_descend(bigint[])", "_dims(anyarray)",
+"_done_day(timestamp with time zone)", "_earlier_version(text,text[],text[])",
+"_empty_legacy_tables()",
+"_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_enqueue_follow_up(job,text,text)",
 "_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
 "_enqueue_job(queue,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb)",
-"_enter_timeline()", "_entomb(bigint[],text,text[],bigint[])", "_exact(interval)",
+"_enter_timeline()", "_entomb(bigint[],text,text[],bigint[])", "_evaluate_deps(bigint[])",
+"_evaluate_group_heads(queue,text[])", "_evaluate_lane_heads(bigint,integer)", "_exact(interval)",
 "_exact_or_forever(interval)", "_expire_jobs(integer,boolean)",
-"_expire_queue_jobs(bigint,integer)", "_expired_until(integer)", "_expiry_cursor(integer)",
-"_fire(schedule,timestamp with time zone,integer)", "_fire_schedules(integer,bigint)",
-"_forget(bigint[])", "_free_keys(loose_end[],boolean)", "_free_places(queue,text)",
-"_give_key(bigint,text,bigint,timestamp with time zone,interval)",
+"_expire_queue_jobs(bigint,integer)", "_expired_legacy_tables(date)", "_expired_until(integer)",
+"_expiry_cursor(integer)", "_fire(schedule,timestamp with time zone,integer)",
+"_fire_schedules(integer,bigint)", "_forget(bigint[])", "_free_keys(loose_end[],boolean)",
+"_free_places(queue,text)", "_give_key(bigint,text,bigint,timestamp with time zone,interval)",
 "_give_keys(bigint,bigint[],text[],bigint[],bigint[])", "_give_up(bigint[])",
-"_group_key(bigint,text)", "_has_begun(bigint)", "_has_done_day(timestamp with time zone)",
-"_head_is_behind()", "_held_up(job)", "_history_partitions()", "_hold_back(bigint[])",
-"_idle_key(bigint)", "_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
-"_index_history(regclass)",
+"_group_can_start(queue,text,timestamp with time zone)", "_group_key(bigint,text)",
+"_has_begun(bigint)", "_has_done_day(timestamp with time zone)", "_has_given_retry_limit(bigint)",
+"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)", "_head_is_behind()",
+"_held_up(job)", "_history_partitions()", "_hold_back(bigint[])", "_idle_key(bigint)",
+"_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)", "_index_history(regclass)",
 "_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_job(queue,job_request)", "_insert_job_with_options(queue,job_request)",
 "_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_job_updates()", "_jobs_within_bytes(text,integer,bigint)", "_judge(bigint[])",
 "_judge_groups(queue,text[])", "_keep(job[],text,bigint[],jsonb[])", "_keep_house(bigint)",
 "_lane_key(bigint)", "_lapsed(bigint,timestamp with time zone,bigint,integer)", "_let_go(bigint[])",
-"_let_in(queue,text,boolean,boolean)", "_line_up(queue,integer)",
+"_let_in(queue,text,boolean,boolean)", "_limits_lock_key_0003(bigint)", "_line_up(queue,integer)",
 "_link(bigint[],bigint,bigint[],text,job)", "_link_key()", "_lock_in_order(bigint[],bigint[])",
+"_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
 "_look_again(loose_end[])", "_look_ahead(bigint,integer)",
 "_loose_end(bigint,bigint,text,text,boolean)", "_lost(bigint,text)", "_maintain_queue(bigint)",
 "_make_days(bigint)", "_mark_later(bigint)", "_mark_linked(bigint[])", "_max_bytes()",
 "_mend_links(integer)",
 "_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])",
-"_must_wait(bigint,text)", "_need_read_committed(text)",
-"_next_run(bigint[],text,timestamp with time zone)",
-"_next_time(bigint[],timestamp without time zone)", "_nobody_waits(bigint)", "_ours(xid)",
-"_outbox_arguments(jsonb)", "_pass_key(bigint,text,bigint)", "_pick(anyarray,bigint[])",
+"_missing_schedules(timestamp with time zone)", "_must_wait(bigint,text)",
+"_need_read_committed(text)", "_next_run(bigint[],text,timestamp with time zone)",
+"_next_time(bigint[],timestamp without time zone)", "_nobody_waits(bigint)", "_open_write_budget()",
+"_option_keys()", "_ours(xid)", "_outbox_arguments(jsonb)", "_park_group_backlog(queue,integer)",
+"_pass_key(bigint,text,bigint)", "_pause_sweeps(bigint,interval)", "_pick(anyarray,bigint[])",
 "_pick_up(bigint,integer)", "_plain_jobs_within_bytes(bigint,integer)",
-"_policy(queue,text,interval,text,text)", "_prepare_request(queue,job_request)",
-"_queues_to_sweep()", "_readmit(queue,jsonb,jsonb,text)", "_reopen(bigint[])",
-"_repair_links(integer)", "_report(bigint[],text,jsonb[],text[])",
+"_policy(queue,text,interval,text,text)", "_prepare_claim(text,text,integer,interval,bigint)",
+"_prepare_request(queue,job_request)", "_queues_to_sweep()", "_readmit(queue,jsonb,jsonb,text)",
+"_ready_jobs_go_first(bigint)",
+"_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
+"_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
+"_record_unfinished_maintenance(bigint)", "_reopen(bigint[])", "_repair_links(integer)",
+"_report(bigint[],text,jsonb[],text[])",
 "_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)",
-"_reserve_external_id(bigint,text)", "_resolve_dedup(queue,text,boolean,boolean)",
-"_restore_lanes()", "_retry_window_findings()", "_revive(bigint[])",
-"_rotate_candidates(queue,integer,boolean,boolean)",
+"_reserve_external_id(bigint,text)", "_reserve_writes(integer)",
+"_resolve_dedup(queue,text,boolean,boolean)", "_restore_lanes()", "_retry_window_findings()",
+"_revive(bigint[])", "_rotate_candidates(queue,integer,boolean,boolean)",
 "_round_robin_candidates(queue,integer,boolean)", "_routes(text)", "_routines()",
 "_run_maintenance(bigint,boolean,boolean)",
 "_run_of_group(queue,text,timestamp with time zone,integer)",
 "_scan_candidates(queue,integer,boolean,integer)",
-"_scan_lanes(queue,integer,boolean,integer,boolean)", "_seek_places(queue,bigint)",
+"_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scan_lanes(queue,integer,boolean,integer,boolean)",
+"_scan_round_robin(queue,integer,boolean,boolean)",
+"_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_seek_places(queue,bigint)",
 "_seen_alive(bigint[])", "_select_for_round(queue,integer,boolean,boolean,integer,boolean)",
-"_select_grouped(queue,integer,boolean,boolean,integer,boolean)",
+"_select_grouped(queue,integer,boolean,boolean,integer,boolean)", "_set_write_limit(bigint)",
 "_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])",
 "_settled(bigint,timestamp with time zone)", "_slot(timestamp with time zone)",
 "_slot_key(bigint,timestamp with time zone)", "_spend_bytes(jsonb,jsonb)",
@@ -834,12 +882,14 @@ set local pgq_install.other_functions = '{
 "_start_deadline(bigint,bigint,interval,timestamp with time zone)", "_state(bigint)",
 "_store_failure_hook(bigint[],jsonb)", "_store_job_options(bigint[],jsonb)",
 "_store_keep_dead(bigint[],interval)", "_store_run_limit(bigint[],interval)",
-"_surplus(bigint[],integer)", "_tail(bigint,timestamp with time zone)",
+"_surplus(bigint[],integer)", "_sweep_pause_end(bigint)", "_tail(bigint,timestamp with time zone)",
 "_take_key(bigint,text,boolean,boolean)", "_take_keys(bigint,text[],boolean,boolean)",
 "_tended(bigint)", "_throttle_key(bigint)", "_throttled(queue)", "_tie_up(loose_end[],boolean)",
 "_timeline()", "_too_large(bigint[],jsonb[])", "_unlink(job[],text,bigint[],jsonb[])",
-"_unmarked()", "_wake(bigint)", "_wake_queues(bigint[])", "_walk(queue,integer,boolean,integer)",
-"_was_claimed_since(queue,timestamp with time zone)", "_whole_trees(bigint[])", "_withdraw(bigint)"}';
+"_unmarked()", "_waiting_parent_findings()", "_wake(bigint)", "_wake_queues(bigint[])",
+"_walk(queue,integer,boolean,integer)", "_warn_of_capped_delay(queue,interval,interval)",
+"_warn_of_months(text,interval,text)", "_was_claimed_since(queue,timestamp with time zone)",
+"_whole_trees(bigint[])", "_withdraw(bigint)", "_writes_left()"}';
 
 set local pgq_install.added_relations = '{
 {access_grant,5e3be9e588478a480c2330903f045044}, {all_jobs,62db84525b2720e4f53ba39149588d1a},
@@ -868,10 +918,13 @@ set local pgq_install.added_relations = '{
 {job_request,fc2be251008e1633f91dfe64fba3c8df}, {job_retention,47682c06cc57c8a6aebd2e4d1bb09c39},
 {job_step,f11de2b4163aee8a59c387b4cc00e3b8}, {job_wait,83aeff164f95a7a44bab57fbbc285b35},
 {jobs,e1c4bd6d1df6b00024b8849bc8480634}, {lane,6a177514636403f7bc44c3345ddeaa46},
-{last_sweep,7b75fa65f63fab22e8455ef62402d870}, {link,b4ebee0e4d902a7e0b27c33d7927cb4f},
-{loose_end,992c8e9fad11fc942a4dd09697e90108}, {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086},
-{mark,8e5c889ba694c57566e297702f64fbc6}, {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
-{moved_jobs,0dff23b8930049c72e73f31c193224f6}, {operator_action,48f6fb45616781a868dd38f3e9565f3b},
+{last_sweep,7b75fa65f63fab22e8455ef62402d870}, {limit_pause,444d47fc697b2e6341316a84cb84c015},
+{limit_place,4304ed000200821c10ddd4517f603b64}, {limit_usage,7223d5100267c26e751ed5557668c711},
+{link,b4ebee0e4d902a7e0b27c33d7927cb4f}, {loose_end,992c8e9fad11fc942a4dd09697e90108},
+{lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,8e5c889ba694c57566e297702f64fbc6},
+{mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
+{named_limit,eba2da69c45674416fa671625a0da4ab}, {named_limits,dd9697a1946479048f570c77f8906190},
+{operator_action,48f6fb45616781a868dd38f3e9565f3b}, {parked_rank,09b264f5a52c666c2f9f8cc0e37d4fae},
 {passed_over,b33e03dbc22320c99f034f2e19939fda}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
 {postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
 {queue,c275e3553705aa7259e9fcd5f010bbb9}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
@@ -886,6 +939,7 @@ set local pgq_install.added_relations = '{
 {retry_state,66b8544c2e314a5f67d77cabdb04715a}, {routine,a13157d35246390dc8a1ba1d8716b79f},
 {run_limit,b371dbf0bba58d259f6c864b14258554}, {schedule,52582143aa2936fd89dc809372321064},
 {schedule_declaration,551df5aece522371fb74df04a12eb1d2},
+{schedule_definition,b499c1df34abd24e94fae76141a159c7},
 {schedule_option,2848c87ee632265a12ef999644659197},
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db},
@@ -895,7 +949,8 @@ set local pgq_install.added_relations = '{
 {stopping_lease,ee169b8c680dba4c1d827d20737e1229}, {subscription,9411b4f80e9e9b0f21b73cbf0a03431c},
 {subscriptions,32007e170ef4485f03b696978c67b755}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
 {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
-{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
+{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f},
+{task_options_from,0c2414b1728ed64db838a18f8c15e27f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
 {throttle,737b22bab8e325248fc080a8f4f3d8f8}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
 {timeline,e6b80787f61b2cf9e08a09cc419b58c3}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
 {workers,a35d8565dafc7b5143475f087f92be6e}}';
@@ -976,7 +1031,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0013';
+set local pgq_install.target = '0014';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -1132,7 +1187,36 @@ create table throttle (
   tokens bigint[] not null,
   counted_until timestamptz[] not null,
   counted integer[] not null,
+  counted_for interval,
   primary key (queue_id, seq)
+) with (
+  autovacuum_vacuum_scale_factor = 0,
+  autovacuum_vacuum_threshold = 500
+);
+
+create table named_limit (
+  name text collate "C" primary key,
+  amount bigint not null,
+  per interval not null
+);
+
+create table limit_pause (
+  name text collate "C" primary key,
+  until timestamptz not null
+);
+
+create table limit_usage (
+  name text collate "C" not null,
+  seq bigint not null,
+  started_at timestamptz[] not null,
+  costs bigint[] not null,
+  queue_ids bigint[] not null default '{}',
+  job_ids bigint[] not null default '{}',
+  job_costs bigint[] not null default '{}',
+  priorities integer[] not null default '{}',
+  since timestamptz[] not null default '{}',
+  fits_at timestamptz[] not null default '{}',
+  primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
   autovacuum_vacuum_threshold = 500
@@ -1216,8 +1300,6 @@ create table custom_lease (
 create index custom_lease_queue on custom_lease (queue_id);
 
 alter table custom_lease replica identity full;
-
-create sequence starts_known_from;
 
 create table job_error (
   job_id bigint not null,
@@ -1468,8 +1550,7 @@ create table dead_job (
   retry_jitter numrange,
   headers jsonb,
   payload jsonb not null,
-  reason text not null check (
-    reason in ('failed', 'max attempts exceeded', 'expired', 'parent died', 'queue dropped')),
+  reason text not null,
   error text,
   dead_at timestamptz not null,
   blocks boolean not null default false
@@ -1600,10 +1681,6 @@ begin
 end
 $$;
 
-create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
-
-analyze done_job_legacy;
-
 create table schedule (
   name text collate "C" primary key,
   queue text collate "C" not null,
@@ -1697,7 +1774,10 @@ create table declared_schedule (
   instance text collate "C",
   queues text[],
   dormant_since timestamptz,
-  restart_until timestamptz
+  restart_until timestamptz,
+  digest bytea,
+  application text collate "C",
+  first_application text collate "C"
 );
 
 create table schedule_report (
@@ -1707,8 +1787,21 @@ create table schedule_report (
   schedules jsonb not null,
   stopped boolean not null,
   first_seen_at timestamptz not null,
-  silent_at timestamptz not null
+  silent_at timestamptz not null,
+  list_digest bytea
 ) with (fillfactor = 50);
+
+create table schedule_definition (
+  schedule text collate "C" not null,
+  digest bytea not null,
+  definition jsonb not null,
+  seen bigint not null,
+  applications text[] collate "C" not null,
+  queues text[],
+  tick_at timestamptz,
+  last_tick_at timestamptz,
+  primary key (schedule, digest)
+);
 
 create table queue_option (
   queue_id bigint not null,
@@ -1720,10 +1813,6 @@ create table queue_option (
 create table queue_pause (
   queue_id bigint primary key,
   until timestamptz not null
-);
-
-create table given_retry_limit (
-  version bigint primary key
 );
 
 create table death_count (
@@ -1788,6 +1877,22 @@ create table postponed_job (
 
 create index postponed_job_sweep on postponed_job (run_at) where isfinite(run_at);
 
+create table parked_rank (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  lane_id bigint not null,
+  group_position timestamptz not null,
+  job_id bigint not null,
+  sweep_at timestamptz not null
+);
+
+create index parked_rank_order on parked_rank (
+  queue_id, group_key, lane_id desc, group_position, job_id);
+
+create index parked_rank_sweep on parked_rank (sweep_at);
+
+alter table parked_rank replica identity full;
+
 create table queue_minute (
   minute timestamptz not null,
   queue_id bigint not null,
@@ -1803,6 +1908,8 @@ create table queue_minute (
   max_run_seconds double precision,
   backlog bigint,
   oldest_ready interval,
+  completed_at timestamptz,
+  retried_since bigint not null default 0,
   primary key (minute, queue_id, xact)
 ) with (fillfactor = 80);
 
@@ -1838,6 +1945,8 @@ create table worker_report (
 ) with (fillfactor = 50);
 
 create sequence last_sweep minvalue -9223372036854775807 start 0;
+
+create sequence task_options_from minvalue 0;
 
 create sequence sweep_cursor minvalue -9223372036854775807 start 0;
 
@@ -1972,6 +2081,15 @@ create type group_state as (
   counted_until timestamptz,
   started_at timestamptz[],
   starts integer[]
+);
+
+create type limit_place as (
+  queue_id bigint,
+  job_id bigint,
+  cost bigint,
+  priority integer,
+  since timestamptz,
+  fits_at timestamptz
 );
 
 create type claimed_job as (
@@ -2586,8 +2704,6 @@ begin
     from _role_capabilities() r
     join _capabilities() c on c.capability = r.capability
     join pg_proc p on p.proname = c.name
-      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
-      or p.proname = 'enqueue' and c.name = 'sweep'
     where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
   then
     raise exception 'permission denied for function %', called
@@ -3317,6 +3433,7 @@ as $$
       ('keep_dead', 'interval', '{jobs}', true),
       ('keep_done', 'interval', '{jobs}', true),
       ('last_error', 'text', '{jobs}', false),
+      ('limits', 'text[]', '{queues}', false),
       ('max_backlog', 'integer', '{queues}', false),
       ('max_crashes', 'integer', '{queues}', false),
       ('max_run_time', 'interval', '{queues,jobs}', true),
@@ -3360,17 +3477,12 @@ as $$
     end
 $$;
 
-create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
-returns boolean
-language sql
-immutable
-return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
-
 create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
 returns boolean
 language sql
 immutable
-return _fits(payload, max_payload) is true and _is_valid_headers(headers, max_payload) is not false;
+return _fits(payload, max_payload) is true
+  and (jsonb_typeof(headers) = 'object' and _fits(headers, max_payload)) is not false;
 
 create or replace function _is_valid_position(
   priority integer,
@@ -3418,8 +3530,10 @@ begin
   insert into lane (id, ordered, linked)
   select lane_id, _add_lane.ordered, _add_lane.linked
   where not exists (
-    select from _kept_lane(lane_id) l
-    where (l.ordered or not _add_lane.ordered)
+    select from lane l
+    where l.id = lane_id
+      and l.xmax = 0
+      and (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
   -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
   -- producer. They do test the lane of priority 0, which every queue has.
@@ -3502,14 +3616,6 @@ returns timestamptz
 language sql
 immutable
 return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
-
-create or replace function _kept_lane(lane_id bigint)
-returns setof lane
-language sql
-stable
-as $$
-  select * from lane l where l.id = _kept_lane.lane_id and l.xmax = 0
-$$;
 
 create or replace function _lock_is_free(key bigint)
 returns boolean
@@ -3672,7 +3778,7 @@ begin
 
   -- Testing for producers here too spares them the duplicate row that a needless lock causes.
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
-  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- A producer that registers after this lock adds its own row (_add_lane). The second test finds
   -- those that registered before it.
   -- test point: lane lock
   select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
@@ -3877,8 +3983,10 @@ as $$
 begin
   insert into job_error (
     job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error, details)
-  select new_id, e.number, e.failed_job_id, e.failed_at, e.sweep_at, e.attempt, e.worker, e.error,
-    e.details
+  select new_id, e.number, e.failed_job_id, e.failed_at,
+    -- The check of a job that has just been redriven may still be postponed forever.
+    case when e.number = 1 then least(e.sweep_at, _now() + interval '24 hours') end,
+    e.attempt, e.worker, e.error, e.details
   from job_error e
   where e.job_id = old_id
   on conflict do nothing;
@@ -3941,6 +4049,8 @@ as $$
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
       'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
+      'suspended', nullif(
+        e.run_at = 'infinity' and _is_parked(e.turn) is not true and e.waits_for is null, false),
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
       when e.visibility_timeout is null then jsonb_build_object('lease_end', e.lease_until)
       else jsonb_build_object(
@@ -4060,6 +4170,8 @@ declare
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
+  holds_lock boolean := false;
+  is_in_use boolean := false;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
   if not _try_history_lock() then
@@ -4086,13 +4198,27 @@ begin
       continue when coalesce(pg_relation_size(part), 0) = 0;
       execute format('lock table %s in access exclusive mode', part);
       -- An ack may have written to the partition before the lock was granted.
-      continue when (upper(_expiry_days(part)) <= today) is not true;
-      execute format('truncate %1$s; analyze %1$s', part);
-      removed := removed + 1;
+      if upper(_expiry_days(part)) <= today then
+        execute format('truncate %1$s; analyze %1$s', part);
+        removed := removed + 1;
+      end if;
+      holds_lock := true;
     exception when lock_not_available or object_in_use then
+      is_in_use := true;
       exit;
     end;
   end loop;
+
+  -- Readers would wait for the deletion behind an exclusive lock, so the next call does it then.
+  if is_in_use and not holds_lock then
+    foreach part in array expired loop
+      begin
+        removed := removed + _delete_expired_history(part, today, 100000);
+      exception when lock_not_available then
+        null;
+      end;
+    end loop;
+  end if;
   return removed;
 end
 $$;
@@ -4411,10 +4537,12 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= coalesce(_lease_end(j), _now())
+        and r.deadline <= coalesce(j.lease_end, _now())
     ), _expiry_error())
-    from job j
-    where j.id = any (job_ids)
+    from (
+      select x.id, x.token, _lease_end(x) as lease_end from job x where x.id = any (job_ids)
+      offset 0
+    ) j
     order by j.id);
 end
 $$;
@@ -4477,7 +4605,9 @@ begin
       perform _record_start(ended.job_id, ended.token, ended.started_at);
     end if;
   end loop;
-  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  update run_limit r
+  set sweep_at = (select * from _next_side_row_check(r.job_id, null, clock))
+  where r.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -4504,36 +4634,23 @@ begin
     -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
     select r.group_key collate "C" as key, count(*) as ready,
       bool_or(r.turn <> _turn_holds_slot()) as needs_slot
-    from (select distinct l.id from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(target.id, clock) l
     cross join lateral (
-      select lane.id as lane_id, j.run_at, j.group_key, j.turn
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select * from _due_in_lane(l.id, l.head, l.head_id, clock) j where j.lease_until is null
       limit n
     ) r
     -- This also omits the jobs whose turn is null, which have no group.
     where not _is_parked(r.turn)
     group by 1
-    order by max(r.lane_id) desc, min(r.run_at)
+    order by max(l.id) desc, min(r.run_at)
   ) g
   -- 2. Keep a group if it has more ready jobs than slots, or is large.
   where g.ready > target.group_limit
     or g.ready >= 100
     -- Also keep it if a holder is running or not due, or has a slot that another job may need.
     or exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = g.key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      select from _holders_in_group(target.id, g.key, tail) h
+      where g.needs_slot or h.lease_until is not null or h.run_at > clock
       offset 0)
     -- A dead job can block a group that has no holder.
     or exists (
@@ -4541,12 +4658,7 @@ begin
       where d.queue_id = target.id and d.group_key = g.key and d.blocks
       offset 0)
     -- A parked job stops the later jobs of its group, even if a slot is free.
-    or g.needs_slot and exists (
-      select from job w
-      where _queue_of(w.lane_id) = target.id
-        and w.group_key = g.key
-        and w.turn = _turn_parked_group()
-      offset 0)
+    or g.needs_slot and (select * from _has_parked_jobs(target.id, g.key))
   limit _max_groups_per_scan();
 end
 $$;
@@ -4567,16 +4679,12 @@ begin
   return exists (
     select
     from (
-      select j.id, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
-        and j.group_key = holder.group_key
-        and j.turn = _turn_holds_slot()
-        and j.run_at > clock
+      select * from _holders_in_group(_queue_of(holder.lane_id), holder.group_key, clock) j
+      where j.run_at > clock
       order by j.run_at
       limit _holder_lookahead()
     ) h
-    where (h.due, h.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)
+    where (h.group_position, h.id) < (_group_position(holder), holder.id)
   ) or exists (
     select from dead_job d
     where d.queue_id = _queue_of(holder.lane_id) and d.group_key = holder.group_key and d.blocks
@@ -4596,6 +4704,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   bound text collate "C";
   keys text[];
 begin
@@ -4663,7 +4772,7 @@ begin
   from unnest(keys) g (key)
   where case when (select * from _has_parked_jobs(target.id, g.key))
     then _free_slots(target, g.key) > 0 or n is null and (
-      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
+      select l.held_until is not null from _group_limits(target, g.key, clock) l) end;
 end
 $$;
 
@@ -4679,9 +4788,9 @@ begin
     select x.id
     from (
       select j.id,
-        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as idx,
+        row_number() over (order by _group_position(j), j.id) as idx,
         count(j.lease_until)
-          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as running_from_here
+          over (order by _group_position(j) desc, j.id desc) as running_from_here
       from job j
       where j.id = any (holders)
     ) x
@@ -4717,42 +4826,44 @@ begin
   end if;
 
   if limits.slots = unlimited() then
+    -- Without group limits, no claim unparks further jobs. So _unpark_group_jobs must try all,
+    -- and leave the rest to maintenance.
+    if not exists (select from group_setting s where s.queue_id = target.id)
+      and limits.allowance is null
+    then
+      return unlimited()::bigint;
+    end if;
     -- Each call counts the unparked jobs, so their number needs a bound.
     vacant := max_unparked;
   else
     select limits.slots - count(*) into vacant
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_holds_slot()
-      and j.run_at >= _queue_tail(target.id, clock);
+    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock)) h
+    where limits.slots = 1 or h.run_at <= clock;
   end if;
 
   -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
+  -- A job that follows a parked one takes no slot, because it cannot start first. That happens when
+  -- _hold_group parks a retried job after it has postponed a later one, or a tenant an urgent job.
   with first_unparked as (
-    select coalesce(j.resume_at, j.run_at) as due, j.id
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_unparked()
-      and j.run_at <= clock
-    order by coalesce(j.resume_at, j.run_at), j.id
+    select case when limits.slots > 1 then -w.lane_id else 0 end as rank, w.group_position, w.id
+    from _waiting_in_group(target.id, group_key, _turn_unparked(), null, 'infinity') w
+    where w.run_at <= clock
     limit greatest(vacant, 0)
   ), first_parked as (
-    select coalesce(p.resume_at, p.run_at) as due, p.id
-    from job p
-    where _queue_of(p.lane_id) = target.id
-      and p.group_key = _free_slots.group_key
-      and p.turn = _turn_parked_group()
-      and (p.expires_at is null or p.expires_at > clock)
-    order by coalesce(p.resume_at, p.run_at), p.id
-    limit 1
+    (
+      select 0, w.group_position, w.id
+      from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
+      where limits.slots = 1 and (w.expires_at is null or w.expires_at > clock)
+      limit 1
+    )
+    union all
+    select -p.lane_id, p.group_position, p.id
+    from _first_parked(target.id, group_key, 1, clock) p
+    where limits.slots > 1
   )
   select count(*) into unparked
   from first_unparked u
-  -- A job that follows a parked one takes no slot, because it cannot start first. That happens
-  -- when _hold_group parks a retried job after it has postponed a later one.
-  where ((u.due, u.id) > (select f.due, f.id from first_parked f)) is not true;
+  where ((u.rank, u.group_position, u.id) > (select * from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;
@@ -4778,17 +4889,10 @@ as $$
 begin
   return exists (
     select
-    from (values (_turn_unparked(), '-infinity'), (_turn_queued(), tail)) state (turn, since)
+    from (values (_turn_unparked()), (_turn_queued())) state (turn)
     where (
-      select j.lane_id = lane
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-        and j.run_at <= clock
-      order by coalesce(j.resume_at, j.run_at), j.id
+      select w.lane_id = lane from _waiting_in_group(queue_id, key, state.turn, tail, clock) w
+      where w.run_at <= clock
       limit 1));
 end
 $$;
@@ -4872,44 +4976,54 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  highest bigint;
+  ids bigint[];
 begin
   -- test point: park group jobs
-  update job j
-  set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
-  where j.id = any (array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_queued()
-        and coalesce(x.resume_at, x.run_at) >= tail
-        and coalesce(x.resume_at, x.run_at) <= clock
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by coalesce(x.resume_at, x.run_at), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_unparked()
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by coalesce(x.resume_at, x.run_at), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where x.id = any (excess)
-        and x.turn = _turn_holds_slot()
-        and x.run_at <= clock
-        and x.lease_until is null
-      for update skip locked
-    ));
-  return found;
+  with parked as (
+    update job j
+    set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
+    where j.id = any (array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_queued()
+          and _group_position(x) >= tail
+          and _group_position(x) <= clock
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_unparked()
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where x.id = any (excess)
+          and x.turn = _turn_holds_slot()
+          and x.run_at <= clock
+          and x.lease_until is null
+        for update skip locked
+      ))
+    returning j.id, j.lane_id
+  )
+  select array_agg(p.id), max(p.lane_id) into ids, highest from parked p;
+  -- This test spares a queue with one priority the search for its jobs.
+  perform _record_parked_ranks(ids)
+  where exists (select from lane l where l.id between _first_lane(target.id) and highest - 1);
+  return ids is not null;
 end
 $$;
 
@@ -4938,6 +5052,7 @@ declare
   wrapped boolean := false;
   groups text[] := array[]::text[];
   runnable boolean;
+  front_keys text[];
   skipped integer := 0;
 begin
   select * into origin
@@ -4950,6 +5065,30 @@ begin
         target.id, target.group_limit, lane, bound, n + skipped, tail, clock)
     loop
       exit search when wrapped and bound < origin.group_key;
+      -- _groups_below misses a tenant's job between older and newer ones of a lower priority. The
+      -- first jobs of the lane show it, so it cannot wait forever.
+      if not runnable then
+        if front_keys is null then
+          front_keys := array(
+            select distinct j.group_key
+            from _lane_heads(target.id, clock) h
+            cross join lateral (
+              select * from _due_in_lane(h.id, h.head, h.head_id, clock) x where x.ready limit 1000
+            ) j
+            where h.id = lane
+              and exists (
+                select from lane l where l.id between _first_lane(target.id) and lane - 1)
+              and (target.group_limit > 1
+                or exists (select from group_setting s where s.queue_id = target.id)));
+        end if;
+        if bound = any (front_keys) then
+          select l.slots > 1 and l.allowance is distinct from 0 and l.slots > (
+            select count(*) from _holders_in_group(target.id, bound, tail) h
+            where l.slots < unlimited() and h.lease_until is not null)
+          into runnable
+          from _group_limits(target, bound, clock) l;
+        end if;
+      end if;
       if runnable and bound <> all (excluded)
         and pg_try_advisory_xact_lock(_group_lock_key(target.id, bound))
       then
@@ -5042,47 +5181,66 @@ declare
   keys text[];
   ended bigint[];
   slots bigint[];
+  tenants boolean[];
   ids bigint[];
   stamp timestamptz;
 begin
   -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
   -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key), array_agg(g.ended),
-    array_agg(case
-      -- With one slot, the count of free slots cannot exceed the number of items.
-      when q.group_limit = 1 and not exists (
-        select from group_setting s
-        where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
-        offset 0)
-      then g.ended
-      else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, ended, slots
+    -- With one slot, the count of free slots cannot exceed the number of items.
+    array_agg(case when q.is_tenant then greatest(g.ended, _free_slots(q.settings, g.group_key))
+      else g.ended end),
+    array_agg(q.is_tenant)
+  into queue_ids, keys, ended, slots, tenants
   from (
     select e.queue_id, e.group_key, count(*) as ended
     from unnest(items) e
     where e.awaited and e.group_key is not null
     group by e.queue_id, e.group_key
   ) g
-  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+  cross join lateral (
+    select v as settings, 1 < coalesce((
+      select s.group_limit from group_setting s
+      where s.queue_id = g.queue_id and s.group_key = g.group_key), v.group_limit) as is_tenant
+    from queue v where v.id = g.queue_id and v.current
+    offset 0
+  ) q;
 
   -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs. The groups
   -- have equal shares of the limit, so that each of them can continue.
   ids := array(
     select x.id
-    from unnest(queue_ids, keys, ended, slots) g (queue_id, group_key, ended, slots)
+    from unnest(queue_ids, keys, slots, tenants) g (queue_id, group_key, slots, is_tenant)
     cross join lateral (
       select j.id
       from job j
-      where _queue_of(j.lane_id) = g.queue_id
+      where not g.is_tenant
+        and _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
         and j.turn = _turn_parked_group()
         -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
+      order by _group_position(j), j.id
+      limit g.slots
       for no key update skip locked
     ) x
   );
+  if true = any (tenants) then
+    ids := ids || array(
+      select x.id
+      from unnest(queue_ids, keys, ended, slots, tenants) g (queue_id, key, ended, slots, is_tenant)
+      cross join lateral (
+        select least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
+        where g.is_tenant
+      ) share (n)
+      cross join lateral _first_parked(g.queue_id, g.key, share.n, clock) p
+      cross join lateral (
+        -- Adding 0 keeps the planner from using job_line.
+        select j.id from job j where j.id = p.id and j.turn + 0 = _turn_parked_group()
+        for no key update skip locked
+      ) x);
+  end if;
 
   -- 3. If a group got too few jobs although others remain parked, those were locked or beyond its
   -- share. Record the group, so that _retry_unparks tries again.
@@ -5117,6 +5275,12 @@ begin
     update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
+    if true = any (tenants) then
+      -- The additional rows are the hints of jobs that were cancelled or changed.
+      perform _prune_parked_ranks(g.queue_id, g.key, cardinality(ids) + 1000 / cardinality(keys))
+      from unnest(queue_ids, keys, tenants) g (queue_id, key, is_tenant)
+      where g.is_tenant;
+    end if;
   end if;
   return cardinality(ids)::bigint;
 end
@@ -5174,16 +5338,12 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- The group is full if at least as many holders as it has slots are running or not yet due.
-    -- The offset finds a row only then.
+    -- The group is full if at least as many holders as it has slots are running, or in a sequence
+    -- not yet due. The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
-        select from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-          and (h.lease_until is not null or h.run_at > clock)
+        select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
+        where h.lease_until is not null or h.run_at > clock and own.slots = 1
         offset own.slots - 1)
       from coalesce((
         select s.group_limit from group_setting s
@@ -5192,11 +5352,8 @@ as $$
     -- queued or unparked job.
     and (g.due
       or g.has_holder and exists (
-        select from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at between tail and clock
+        select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
+        where h.run_at <= clock
           and h.lease_until is null
           -- Adding 0 keeps the planner from using job_claim.
           and h.lane_id + 0 = lane
@@ -5340,18 +5497,6 @@ begin
   order by u.ordinal;
 end
 $$;
-
-create or replace function _debounce_run_at(
-  clock timestamptz,
-  quiet interval,
-  deadline timestamptz,
-  old_run_at timestamptz
-)
-returns timestamptz
-language sql
-immutable
-return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
-  else least(clock, old_run_at) end;
 
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -5664,6 +5809,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   due record;
+  holder bigint;
   checked integer := 0;
 begin
   for due in
@@ -5674,12 +5820,19 @@ begin
     for update skip locked
   loop
     checked := checked + 1;
-    if _external_id_holder(due.queue_id, due.external_id) is null then
+    holder := _external_id_holder(due.queue_id, due.external_id);
+    if holder is null then
       delete from job_external_id x
       where x.external_id = due.external_id and x.queue_id = due.queue_id;
     else
+      -- _postponed_side_rows finds the id only through a job that one of its rows names.
+      holder := (
+        select x.job_id from job_external_id x
+        where x.external_id = due.external_id and x.queue_id = due.queue_id
+          and (x.job_id = holder) is true
+        limit 1);
       update job_external_id x
-      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
+      set sweep_at = (select * from _next_side_row_check(holder, x.created_at, clock))
       where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
     end if;
   end loop;
@@ -6298,7 +6451,10 @@ begin
     update link l
     set outcome = _record_link_outcome.outcome,
       result = results[width_bucket(l.on_id, (select ids))],
-      error = left(errors[width_bucket(l.on_id, (select ids))], 8192)
+      error = case
+        when _record_link_outcome.outcome = 'cancelled' and l.child
+          and l.job_id = ids[width_bucket(l.job_id, (select ids))] then _with_parent_mark()
+        else left(errors[width_bucket(l.on_id, (select ids))], 8192) end
     where l.on_id = any (ids)
       and l.on_id > 0
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never
@@ -6466,14 +6622,16 @@ declare
   children bigint[];
 begin
   delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  -- The empty error shows _cancel_older_holder that the dependency has failed and returned.
   update link l
-  set outcome = null, error = null
+  set outcome = null, error = case when l.outcome is not null then '' end
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;
   update job j
   set waits_for = coalesce((
     select l.on_id from link l
     where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
-      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+      and (l.error = _with_parent_mark()
+        or coalesce(j.on_dead in ('cancel', 'declared'), not l.child))
     limit 1), j.waits_for)
   where j.id = any (array(
     select x.id
@@ -6481,7 +6639,6 @@ begin
     where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
       and x.waits_for = any (ids)
       and _is_parked(x.turn) is not true
-      and x.on_dead is distinct from 'hold'
     for no key update skip locked));
   perform _unpark_dependents(ids);
   for parent, children in
@@ -6492,8 +6649,9 @@ begin
     order by j.parent_id
   loop
     continue when _rejoin_absent_parent(children, parent);
+    -- IS TRUE prevents a scan of link_of, which would read the links of all the parent's children.
     delete from link l
-    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    where l.on_id = any (children) and l.on_id > 0 and (l.job_id = parent) is true;
     perform _attach_children(children, parent);
   end loop;
   perform _flag_linked(ids);
@@ -6625,7 +6783,7 @@ begin
         then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
       from unnest(items) e);
   end if;
-  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
+  -- linked_ids has only jobs that cannot return, because a redrive or restore needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
   end if;
@@ -6764,10 +6922,9 @@ begin
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
-      -- A dead letter that can be restored keeps its links.
+      -- A job that can be restored keeps its links.
       array_agg(e.id) filter (where (e.linked or e.id = any (pending))
-        and (outcome = 'cancelled' and e.keep_done is not null and _is_dead_letter(e.payload))
-          is not true),
+        and (outcome = 'acked' or e.keep_done is null)),
       array_agg(e.id order by e.id),
       array_agg(results[width_bucket(e.id, ids)] order by e.id)
     into items, linked_ids, ended_ids, ended_results
@@ -6828,7 +6985,8 @@ begin
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
   -- With these reasons, the job's own worker has ended it, or it is not running.
-  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+  perform _notify_running(ids)
+  where reason not in ('failed', 'max attempts exceeded', 'max crashes reached');
 
   -- Delete each job, and insert either its dead letter or its row of dead_job.
   with removed as (
@@ -7203,7 +7361,7 @@ begin
   where u.place = any (array(select g.place from given g join received r on r.key = g.key));
   perform _reserve_outbox_keys(target, messages);
   foreach message in array messages loop
-    perform _call_enqueue(queue, _outbox_request(
+    perform _enqueue_request(queue, _outbox_request(
       message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
   end loop;
   return cardinality(messages)::bigint;
@@ -7264,6 +7422,9 @@ begin
     if not _is_valid_position(priority, delay, run_at, _now()) then
       perform _check_job(target, payload, headers, priority, delay, run_at);
     end if;
+  end if;
+  if headers <question mark> 'cost' then
+    perform _check_costs(target.id, array[headers], is_batch => false);
   end if;
 
   -- A plain job has no settings and no keys. A queue's policy gives every job a key.
@@ -7369,6 +7530,9 @@ begin
         _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
         _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
         _array_bounds(dedup_keys)]);
+    if exists (select from unnest(headers) h where h <question mark> 'cost') then
+      perform _check_costs(target.id, headers, is_batch => true);
+    end if;
   end if;
   if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0
@@ -7582,6 +7746,9 @@ begin
         target := _apply_job_options(target, request.options);
       end if;
       request := _complete_request(target, request);
+      if request.headers <question mark> 'cost' then
+        perform _check_costs(target.id, array[request.headers], is_batch => false);
+      end if;
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
@@ -7796,12 +7963,13 @@ begin
       array_agg(u.error) as errors, array_agg(u.delay) as delays
     from unnest(job_ids, tokens, actions, results, errors, delays)
       with ordinality u (id, token, action, result, error, delay, ordinal)
-    group by 1
-    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
-    order by 1 desc
+    group by coalesce(u.action, 'ack')
+    -- Acks follow failures, which must be recorded before the next job of a group is unparked.
+    -- _unclaim locks jobs out of order, so no action that can wait for a lock follows it.
+    order by coalesce(u.action, 'ack') = 'unclaim', 1 desc
   loop
     perform _check_choice(
-      'action', batch.action, '{ack,retry,crash,release,postpone,dead_letter}');
+      'action', batch.action, '{ack,retry,crash,release,unclaim,postpone,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -7813,6 +7981,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      when 'unclaim' then _unclaim(batch.ids, batch.tokens)
       when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
@@ -7837,7 +8006,7 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action = 'release' then 'released'
+      when u.action in ('release', 'unclaim') then 'released'
       when u.action = 'postpone' then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
       when u.action in ('retry', 'crash') then
@@ -8119,77 +8288,15 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  failed bigint[];
-  last_errors text[];
-  has_keys boolean;
-  cancelled bigint[];
-  dead bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('dead_letter_many');
   end if;
-  -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
-  batch := _sort_batch(job_ids);
-
-  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
-  -- all jobs are first locked in id order.
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from dead_letter_many(job_ids[i:last], tokens[i:last], errors[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  -- Lock the jobs that have a valid lease.
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id),
-    bool_or(x.dedup_key is not null)
-  into failed, last_errors, has_keys
-  from (
-    select j.id, j.dedup_key,
-      coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
-    from job j
-    where j.id = any (batch.ids)
-      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-
-  -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
-  perform _record_errors(failed, last_errors);
-  dead := failed;
-  if has_keys then
-    cancelled := _cancel_superseded(failed, last_errors);
-    dead := coalesce(_without_ids(failed, cancelled), '{}');
-    last_errors := array(
-      select last_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id);
-  end if;
-  perform _dead_letter_jobs(dead, 'failed', last_errors);
-
-  -- Report the outcomes in input order.
   return query
-  select u.ordinal, u.job_id,
-    case
-      when _is_in_sorted(u.job_id, dead) then 'dead'
-      when u.job_id = any (cancelled) then 'cancelled'
-      else _lost_or_gone(u.job_id)
-    end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
+  select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids),
+    unnest(_settle_failures(job_ids, tokens, errors, null, is_final => true));
 end
 $$;
 
@@ -8352,9 +8459,8 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  stamp timestamptz;
-  done bigint[];
-  has_keys boolean;
+  held record;
+  released bigint[];
   cancelled bigint[];
 begin
   if _is_open_to_public() then
@@ -8376,41 +8482,31 @@ begin
     return;
   end if;
 
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = stamp
-        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
-      attempt = j.attempt - 1,
-      lease_until = null,
-      -- A job in a group keeps its position and its slot.
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case
-        when j.turn is not null then _turn_holds_slot()
-        -- A parent that a wait woke early has children = 0. If its children have ended since, the
-        -- next claim must evaluate it again, so that its handler learns of them.
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null
+  select array_agg(x.id) as ids, array_agg(x.delay) as delays,
+    bool_or(x.dedup_key is not null) as has_keys
+  into held
+  from (
+    select j.id, j.dedup_key,
+      coalesce(delays[_input_index(j.id, batch.ids, batch.indexes)], '0') as delay
+    from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id, j.dedup_key
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
-  into done, has_keys
-  from updated u;
-  if has_keys then
-    cancelled := _cancel_superseded(done, null);
+    order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    for no key update
+  ) x;
+  released := _end_leases(held.ids, held.delays, null, refunded => held.ids);
+  if held.has_keys then
+    cancelled := _cancel_superseded(released, null);
   end if;
-  perform _notify_job_queues(done);
+  perform _notify_job_queues(released);
 
   return query
   select u.ordinal, u.job_id,
     case
       when u.job_id = any (cancelled) then 'cancelled'
-      when _is_in_sorted(u.job_id, done) then 'released'
+      when _is_in_sorted(u.job_id, released) then 'released'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -8491,59 +8587,17 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  failed record;
-  retried bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('retry_many');
   end if;
-  -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
-  batch := _sort_batch(job_ids);
-
-  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
-  -- all jobs are first locked in id order.
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from retry_many(job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
-  -- stage locked its own jobs, it could deadlock with heartbeat_many.
-  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Schedule the jobs that remain, and notify idle consumers.
-  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
-  perform _notify_job_queues(retried);
-
-  -- Report the outcomes in input order.
   return query
-  select u.ordinal, u.job_id,
-    case
-      when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.dead) then 'dead'
-      when u.job_id = any (failed.cancelled) then 'cancelled'
-      else _lost_or_gone(u.job_id)
-    end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
+  select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids),
+    unnest(_settle_failures(job_ids, tokens, errors, delays, is_final => false));
 end
 $$;
 
@@ -8710,7 +8764,7 @@ select
   d.progress,
   d.headers,
   d.payload
-from (table done_job union all table done_job_legacy) d
+from done_job d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 
@@ -9018,14 +9072,24 @@ declare
   result record;
   new_job_id bigint;
   enqueued bigint := 0::bigint;
+  declared record;
+  due_again_at timestamptz;
 begin
-  -- tick_at stays, because _revive_schedule decides whether the ticks are skipped.
-  if exists (
-    select from declared_schedule d
-    where d.schedule = due.name and d.changed_at = due.changed_at and d.dormant_since is not null)
-  then
+  select d.dormant_since is not null as is_dormant,
+    d.instance is not null and not _is_live_declarer(d.instance, _now()) as lacks_worker
+  into declared
+  from declared_schedule d where d.schedule = due.name and d.changed_at = due.changed_at;
+  -- In both cases tick_at stays, so that misfire applies to the ticks that are held back.
+  if declared.is_dormant then
     update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
     return enqueued;
+  elsif declared.lacks_worker then
+    n := case when exists (
+        select from job j where j.id = due.last_job_id and not _has_started(j.token))
+      and _can_run(due.last_job_id) then 0 else 1 end;
+    -- A consumer that does not declare the schedule may start the waiting job.
+    due_again_at := least(
+      _next_tick(due.times, due.every, due.timezone, until), until + interval '1 minute');
   end if;
   if tick < until - due.misfire_window then
     tick := _next_tick(
@@ -9053,7 +9117,7 @@ begin
     tick := following;
   end loop;
   update schedule s
-  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
+  set tick_at = tick, due_at = greatest(tick, due_again_at), last_run_at = due.last_run_at,
     last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
   where s.name = due.name;
   return enqueued;
@@ -9178,78 +9242,26 @@ begin
   group by s.queue;
 
   return query
-  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
-    format('application "%s" no longer declares it, but it still exists', o.application),
-    format('This is expected while workers of the earlier release run. If it remains and was '
-      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
-  from schedule s
-  -- Equal times mean that no direct call of schedule has changed it since its declaration.
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared'
-    and not exists (select from dormant_schedules d where d.name = s.name);
-
-  return query
   select 'info', 'dormant schedule', format('schedule "%s"', d.name),
-    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('its service has run without declaring it since %s, so it enqueues no jobs',
+      d.dormant_since),
     format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
-      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+      '30 days, unless it is paused. To delete it now, run: select %I.unschedule(%L);',
+      current_schema(), d.name)
   from dormant_schedules d;
 
   return query
-  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
-    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
-    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
-      'rollout. Keep the payload constant.'
-  from schedule_report r
-  cross join lateral jsonb_each_text(r.schedules) e
-  where r.silent_at > clock and isfinite(r.silent_at)
-    and r.first_seen_at <= clock - _rollout_period()
-  group by e.key
-  having count(distinct e.value) > 1;
-
-  -- Only a starting worker declares, so a definition outlasts the last worker that has it.
-  return query
-  select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
-    'the live workers that declare it have another definition than the one in force',
-    'Start one of them with --force-schedules, or call declare_schedules with force => true. '
-      'Keep the payload constant.'
-  from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  join declared_schedule d on d.schedule = s.name
-  join schedule_report r on r.schedules <question mark> s.name
-  where r.silent_at > clock and isfinite(r.silent_at)
-  group by s.name, o.digest, d
-  -- The previous query reports workers that differ from each other.
-  having count(distinct r.schedules ->> s.name) = 1
-    and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
-    and min(r.first_seen_at) <= clock - _rollout_period()
-    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock);
+  select 'warning', 'conflicting schedule', format('schedule "%s"', c.name), c.detail, c.hint
+  from _schedule_conflicts(clock) c;
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
-    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
-      case o.state when 'pruned' then 'pruned' else 'declared' end,
-      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    case o.state
-      -- Deleting a declared schedule would stop its ticks until the next declaration.
-      when 'declared' then 'To restore the declared schedule, restart a worker or call '
-        'declare_schedules.'
-      else format('The application no longer declares the schedule. Unless someone else needs it, '
-        'run: select %I.unschedule(%L);', current_schema(), s.name) end
+    format('live workers declare it, and a direct call of schedule changed it at %s', s.changed_at),
+    'To restore the declared schedule, restart a worker.'
   from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
-  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
-  -- created later is not reported.
-  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
-
-  return query
-  select 'warning', 'refused schedules', format('application "%s"', d.application),
-    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
-      'or call declare_schedules with force.'
-  from schedule_declaration d
-  where d.refused_at > clock - interval '1 day'
-  group by d.application;
+  where case when not exists (
+      select from declared_schedule d where d.schedule = s.name and d.changed_at = s.changed_at)
+    then s.changed_at > (select max(w.first_seen_at) from _schedule_declarers(s.name, clock) w) end;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
@@ -9389,124 +9401,39 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  target constant queue := _find_queue(queue);
-  clock constant timestamptz := _now();
-  before schedule;
-  updated schedule;
+  given schedule;
+  checked record;
 begin
   perform _check_caller('schedule');
-  perform _check_schedule(name, misfire, misfire_window, overlap);
-  perform _check_times(cron, every, timezone);
-  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter);
-  if options ->> 'retry_for' is not null then
-    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter
-    from _retry_settings(options, coalesce(expires_in, target.expires_in),
-      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    options := options - 'retry_for';
-  end if;
-  perform _check_job(
-    target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
-  perform _check_group(group_key);
-  perform _check_dedup(dedup_key, null, null, null, timed => false);
-  if target.policy <> 'standard' then
-    perform _apply_policy(target, null, null, dedup_key, group_key);
-  end if;
-  perform _apply_job_options(target, options);
-  if jsonb_strip_nulls(options) <question mark>| '{external_id,dedup_aligned,dedup_offset}' then
-    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
-      using errcode = '22023';
-  end if;
-  options := nullif(jsonb_strip_nulls(options), '{}');
+  given.name := name;
+  given.queue := queue;
+  given.cron := cron;
+  given.every := every;
+  given.payload := payload;
+  given.timezone := timezone;
+  given.misfire := misfire;
+  given.misfire_window := misfire_window;
+  given.overlap := overlap;
+  given.priority := priority;
+  given.max_attempts := max_attempts;
+  given.visibility_timeout := visibility_timeout;
+  given.expires_in := expires_in;
+  given.retry_backoff := retry_backoff;
+  given.retry_factor := retry_factor;
+  given.retry_delay := retry_delay;
+  given.retry_max_delay := retry_max_delay;
+  given.retry_jitter := retry_jitter;
+  given.group_key := group_key;
+  given.dedup_key := dedup_key;
+  given.headers := headers;
+  checked := _checked_schedule(given, options);
 
-  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
-  perform _revive_schedule(name);
+  -- Even after an identical call, the schedule no longer depends on workers.
   delete from declared_schedule d where d.schedule = name collate "C";
-
-  select * into before from schedule s where s.name = schedule.name collate "C";
-  if before.every is distinct from _fixed_interval(every) then
-    perform _check_period('every', every);
-  elsif _has_months(every) then
-    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
-    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar', name
-      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  if found then
+    perform _release_ticks(name);
   end if;
-  updated := before;
-  updated.name := name;
-  updated.queue := queue;
-  updated.cron := cron;
-  updated.times := _parse_cron(cron);
-  updated.every := _fixed_interval(every);
-  updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
-  updated.misfire := coalesce(misfire, 'one');
-  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
-  updated.overlap := coalesce(overlap, 'allow');
-  updated.priority := coalesce(priority, 0);
-  updated.max_attempts := max_attempts;
-  updated.visibility_timeout := _fixed_interval(visibility_timeout);
-  updated.expires_in := _fixed_interval(expires_in);
-  updated.retry_backoff := retry_backoff;
-  updated.retry_factor := retry_factor;
-  updated.retry_delay := _fixed_interval(retry_delay);
-  updated.retry_max_delay := _fixed_interval(retry_max_delay);
-  updated.retry_jitter := retry_jitter;
-  updated.group_key := group_key;
-  updated.dedup_key := dedup_key;
-  updated.headers := headers;
-  updated.payload := payload;
-  if updated is not distinct from before and options is not distinct from (
-    select o.options from schedule_option o where o.schedule = updated.name)
-    and not _is_paused_by_import(before)
-  then
-    return false;
-  end if;
-  perform _check_schedule_runs(updated, clock);
-
-  loop
-    select * into before from schedule s where s.name = schedule.name collate "C" for update;
-    delete from pruned_pause p where p.schedule = updated.name;
-    if found and before.name is null then
-      raise warning 'schedule "%" is paused, as it was when it was pruned', name
-        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
-      before.paused := true;
-      before.tick_at := 'infinity';
-    end if;
-    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
-    updated.last_run_at := before.last_run_at;
-    updated.last_job_id := before.last_job_id;
-    updated.last_skip_at := before.last_skip_at;
-    updated.tick_at := case
-      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
-      when updated.paused
-        or (before.cron, before.times, before.every, before.timezone)
-          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
-        then before.tick_at
-      else _tick_after_change(before, updated, clock)
-    end;
-    updated.due_at := updated.tick_at;
-    updated.last_error := null;
-    updated.changed_at := clock;
-    if before.name is null then
-      insert into schedule values (updated.*) on conflict do nothing;
-    else
-      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
-      update schedule s set tick_at = '-infinity' where s.name = updated.name;
-      update schedule s
-      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
-        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
-        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
-      where s.name = updated.name;
-    end if;
-    exit when found;
-  end loop;
-  delete from schedule_option o where o.schedule = updated.name;
-  insert into schedule_option select name, options where options is not null;
-  if updated.tick_at < clock + interval '1 minute' then
-    perform _notify_of_jobs(target.id, can_start => updated.tick_at <= clock);
-  end if;
-  return true;
+  return _store_schedule(checked.given, checked.options, null);
 end
 $$;
 
@@ -9517,21 +9444,16 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  existed boolean;
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
-  delete from declared_schedule d where d.schedule = unschedule.name collate "C";
-  delete from schedule s where s.name = unschedule.name collate "C";
-  existed := found;
-  delete from pruned_pause p where p.schedule = unschedule.name collate "C";
-  if not existed then
-    return false;
+  perform from declared_schedule d
+  where d.schedule = name collate "C" and _is_live_declarer(d.instance, _now());
+  if found then
+    raise warning 'live workers declare schedule "%", so it returns when one of them restarts', name
+      using errcode = '01JQ1', hint = 'Remove it from the code, or pause it instead.';
   end if;
-  delete from schedule_option o where o.schedule = unschedule.name collate "C";
-  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
-  return true;
+  return _delete_schedule(name);
 end
 $$;
 
@@ -9915,6 +9837,7 @@ begin
   where r.blocks;
   perform _unpark_group_jobs(items);
   perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
   perform _review_dependents(ids);
   return cardinality(ids)::bigint;
 end
@@ -10161,6 +10084,12 @@ begin
       'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
       left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
+  if options['limits'] <> 'null' and options['limits'] @<question mark> 'strict $ <question mark> (@.type() != "array"
+    || @.size() > 8 || exists (@[*] <question mark> (@.type() != "string")))'
+  then
+    raise exception 'limits is % but must be an array of up to 8 names',
+      left(options['limits']::text, 50) using errcode = '22023';
+  end if;
   if options['max_backlog'] <> 'null'
     and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
   then
@@ -10190,7 +10119,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  suspended boolean := ended.restore_data <question mark> 'had_prerequisites';
+  suspended boolean;
   has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
@@ -10202,16 +10131,27 @@ begin
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
   delete from retry_state s where s.job_id = ended.id;
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
   -- A job that was cancelled under release 0001 has no restore_data, even after an import.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
   -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
   perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
-  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
-  if has_links and ended.restore_data <question mark> 'cause' then
-    suspended := restored.waits_for is not null;
+  -- The children return in id order, so the last one releases the job.
+  restored.waits_for := coalesce(
+    (select l.on_id from link l
+     where l.job_id = ended.id and l.error = _with_parent_mark()
+     order by l.job_id, -l.on_id limit 1),
+    _failed_dependency(restored.id, restored.on_dead));
+  -- A job that was suspended must wait for resume, so no returning job may release it.
+  if ended.restore_data <question mark> 'suspended' then
+    restored.waits_for := null;
+  end if;
+  suspended := restored.waits_for is not null or (ended.restore_data <question mark> 'suspended') is true
+    or not has_links and ended.restore_data <question mark> 'had_prerequisites';
+  if ended.restore_data <question mark> 'cause' then
+    restored.last_error := _last_attempt_error(ended.id);
   end if;
   if suspended then
     restored.resume_at := restored.run_at;
@@ -10412,10 +10352,19 @@ set search_path from current
 as $$
 #variable_conflict use_column
 declare
+  limits text[];
   removed boolean;
 begin
-  if options ->> 'max_run_time' is not null then
-    perform _flag_queue_side_rows(_set_queue_options.queue_id);
+  if options ->> 'max_run_time' is not null or options['limits'] not in ('null', '[]') then
+    -- This flag makes the queue's claims read these options; see _lane_has_side_rows.
+    perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
+  end if;
+  if options['limits'] <> 'null' then
+    -- Claims take the locks of the limits in this order.
+    limits := array(
+      select distinct jsonb_array_elements_text(options['limits']) collate "C" order by 1);
+    perform _require_limits(limits);
+    options['limits'] := coalesce(to_jsonb(nullif(limits, '{}')), 'null');
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
@@ -10507,6 +10456,9 @@ begin
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
+  if options_changed and (options <question mark> 'limits' or 'limits' = any (reset)) then
+    perform _notify_if_idle(before.id);
+  end if;
   if updated is not distinct from before then
     return options_changed;
   end if;
@@ -10517,9 +10469,14 @@ begin
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
-    delete from throttle t where t.ctid = any (array(
-      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Claims record their leases only while the queue has a limit, so the first claim under a new
+    -- one must find them. A locked row is being replaced by an open claim.
+    if coalesce(before.max_running, before.rate_limit) is null
+      or coalesce(updated.max_running, updated.rate_limit) is null
+    then
+      delete from throttle t where t.ctid = any (array(
+        select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    end if;
     -- Idle consumers sleep until the time that the old limits allowed.
     if coalesce(before.max_running, before.rate_limit) is not null then
       perform _notify_if_idle(updated.id);
@@ -10900,13 +10857,14 @@ begin
     update job j
     set lane_id = lane,
       run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
+      resume_at = case when j.turn = _turn_queued() then _group_position(j)
         else j.resume_at end,
       turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
         else j.turn end,
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
+      perform _record_parked_ranks(array[job_id]) where ordered;
       perform _notify_if_idle(_queue_of(lane));
       return 'reprioritized';
     end if;
@@ -10928,7 +10886,6 @@ set jit = off
 as $$
 declare
   ended done_job;
-  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
@@ -10937,11 +10894,22 @@ begin
   elsif ended.outcome = 'acked' then
     return 'done';
   end if;
-  outcome := _restore_cancelled_job(ended);
-  if outcome <> 'duplicate' then
-    perform _restore_dependents(array[job_id]);
+  -- The error that this saves is worded for an enqueue.
+  if ended.parent_id is not null and not _is_superseded(job_id) and exists (
+    select from done_job d
+    where d.id = ended.parent_id and d.keep_until > _now() and d.outcome = 'cancelled'
+      and not d.restore_data <question mark> 'cause')
+  then
+    raise exception 'cannot restore a job whose parent is cancelled'
+      using errcode = 'JQ003', detail = format('job %s', job_id),
+        hint = format('Restore job %s first. The jobs that were cancelled with it return too.',
+          ended.parent_id);
   end if;
-  return outcome;
+  if _restore_cancelled_job(ended) = 'duplicate' then
+    return 'duplicate';
+  end if;
+  perform _restore_dependents(array[job_id]);
+  return case when _warn_of_suspended_jobs(array[job_id]) then 'suspended' else 'restored' end;
 end
 $$;
 
@@ -10970,6 +10938,8 @@ begin
       resume_at = case when j.turn is not null then j.resume_at end,
       turn = case when j.turn is not null then _turn_unparked() end,
       on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
+      last_error = case when j.on_dead = 'hold' and j.waits_for is not null
+        then _last_attempt_error(j.id) else j.last_error end,
       waits_for = null,
       awaited = j.turn is not null or j.awaited
     where j.id = resume.job_id
@@ -11065,27 +11035,6 @@ begin
 end
 $$;
 
-create or replace function _error_message(error text)
-returns text
-language sql
-immutable
-return nullif(rtrim(left(split_part(ltrim(
-  case when starts_with(error collate "C", 'Traceback (')
-    then regexp_replace(error collate "C", E'^[^\n]*(<question mark>:\n [^\n]*)*\n', '')
-    else error
-  end, E'\n ' || chr(13)), E'\n', 1), 1000), E' \t' || chr(13)), '');
-
-create or replace function _error_pattern(error text)
-returns text
-language sql
-immutable
-return nullif(rtrim(left(regexp_replace(
-  _error_message(error) collate "C",
-  '[[:xdigit:]]{8}(<question mark>:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
-    '|[[:<:]](<question mark>:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
-    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(<question mark>:[.,][0-9]+)*',
-  '#', 'g'), 200), E' \t' || chr(13)), '');
-
 create or replace function _substate_names()
 returns text[]
 language sql
@@ -11104,17 +11053,6 @@ return case
     || case when filter -> 'state' <question mark> 'dead' then array['dead_job'] end
     || case when filter -> 'state' <question mark>| '{done,cancelled}' then array['done_job'] end
 end;
-
-create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
-returns table (job_id bigint, job_state text)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query select * from _search_jobs(filter, after, n);
-end
-$$;
 
 create or replace function _page_of_jobs(filter jsonb, after bigint, n integer)
 returns setof all_jobs
@@ -11257,10 +11195,14 @@ declare
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
+  -- A pattern with # in place of its status codes selects the errors with any codes.
+  by_status constant boolean :=
+    regexp_replace(only_pattern collate "C", '<1 address>|<0 causes>', '', 'g') ~ '[0-9]';
   -- An error with this pattern contains the longest text between the placeholders. Searching for
   -- that text costs a small fraction of computing the error's pattern.
   pattern_text constant text := case when only_pattern is not null then (
-    select t from regexp_split_to_table(only_pattern collate "C", '#|<1 address>|: <0 causes>') t
+    select t
+    from regexp_split_to_table(only_pattern collate "C", '#|<1 (address|id)>|: <0 causes>') t
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
@@ -11382,9 +11324,7 @@ begin
           offset 0
         ) e (error)
         cross join lateral (
-          select coalesce(
-            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
-          offset 0
+          select coalesce(_masked_error(e.error, by_address, by_status), '') offset 0
         ) p (pattern)
         where strpos(e.error collate "C", pattern_text) > 0) is true)
   from scanned s
@@ -11500,27 +11440,10 @@ language plpgsql
 stable
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
 as $$
-#variable_conflict use_column
 begin
-  perform _check_not_null('job_ids', job_ids);
   return query
-  select l.job_id, count(*), count(*) filter (where l.outcome is null),
-    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
-    count(*) filter (where l.outcome = 'dead')
-  from link l
-  left join lateral (
-    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
-  ) j on l.outcome is null
-  where l.job_id = any (job_ids) and l.child
-  group by l.job_id
-  order by l.job_id;
+  select c.job_id, c.total, c.unfinished, c.suspended, c.dead from count_children(job_ids) c;
 end
 $$;
 
@@ -11631,7 +11554,7 @@ begin
     raise exception 'bound must not be negative'
       using errcode = '22023', detail = format('bound = %s', bound);
   end if;
-  return (select least(count(*), bound) from _matching_jobs(filter, 0, bound));
+  return (select least(count(*), bound) from _search_jobs(filter, 0, bound));
 end
 $$;
 
@@ -11820,7 +11743,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0.12.0';
+  return '0.13.0';
 end
 $$;
 
@@ -11943,7 +11866,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0013';
+  return '0014';
 end
 $$;
 
@@ -11993,6 +11916,10 @@ begin
   update queue_minute m
   set completed = m.completed + coalesce(figures['completed']::bigint, 0),
     retried = m.retried + coalesce(figures['retried']::bigint, 0),
+    completed_at = case when figures['completed']::bigint > 0
+      then greatest(m.completed_at, clock) else m.completed_at end,
+    retried_since = case when figures['completed']::bigint > 0 then 0
+      else m.retried_since + coalesce(figures['retried']::bigint, 0) end,
     dead = m.dead + coalesce(figures['dead']::bigint, 0),
     waits = m.waits + coalesce(figures['waits']::bigint, 0),
     wait_seconds = m.wait_seconds + coalesce(round(figures['wait_seconds']::numeric, 9), 0),
@@ -12946,26 +12873,18 @@ declare
       and o.value = '"round_robin"');
   ahead constant bigint[] := array(
     select r.id
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between subject.lane_id and _last_lane(_queue_of(subject.lane_id))
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(_queue_of(subject.lane_id), clock) l
     cross join lateral (
       select j.id, j.run_at
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= case when lane.id = subject.lane_id then subject.run_at else clock end
-        and j.lease_until is null
-      order by j.run_at, j.id
+      from _due_in_lane(
+        l.id, l.head, l.head_id,
+        case when l.id = subject.lane_id then subject.run_at else clock end) j
+      where j.lease_until is null
       limit 1000
     ) r
-    where lane.id > subject.lane_id
-      or not rotating and (r.run_at, r.id) < (subject.run_at, subject.id)
+    where l.id >= subject.lane_id
+      and (l.id > subject.lane_id
+        or not rotating and (r.run_at, r.id) < (subject.run_at, subject.id))
     limit 1000);
 begin
   return query select case when ahead = '{}' then 'ready' else 'backlog' end,
@@ -13029,48 +12948,64 @@ begin
     select candidate.id
     from (
       -- The slot holders. One that is running or not due counts whatever its prerequisites.
-      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
-        coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key = subject.group_key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-        and (j.lease_until is not null or j.run_at > clock
-          or not _needs_evaluation(j.linked, j.children)
-          or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
+      select h.id, h.lease_until is not null as leased, h.started, h.lane_id, h.group_position
+      from _holders_in_group(target.id, subject.group_key, tail) h
+      where (limits.slots = 1 or h.run_at <= clock)
+        and (h.lease_until is not null or h.run_at > clock or not h.unevaluated or not exists (
+          select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = h.id
+          offset 0))
       union all
-      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
-      select first.id, false,
-        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
-      from (
-        values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-          (_turn_parked_group(), '-infinity')
-      ) state (turn, since)
+      -- The first jobs in each other state.
+      select first.id, false, first.started and state.turn <> _turn_parked_group(),
+        first.lane_id, first.group_position
+      from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
       cross join lateral (
-        select x.id, x.token, x.due
+        select w.*
         from (
-          select j.*, coalesce(j.resume_at, j.run_at) as due
-          from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = subject.group_key
-            and j.turn = state.turn
-            and j.turn <> _turn_holds_slot()
-            and coalesce(j.resume_at, j.run_at) between state.since and clock
-          order by due, j.id
+          select * from _waiting_in_group(target.id, subject.group_key, state.turn, tail, clock)
           -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
           limit limits.slots + 1000
-        ) x
+        ) w
         -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
         -- its death will block the group.
-        where (x.turn <> _turn_queued() or x.run_at <= clock)
-          and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
-          and (not _needs_evaluation(x.linked, x.children)
-            or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
+        where (state.turn <> _turn_queued() or w.run_at <= clock)
+          and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
+          and (not w.unevaluated or not exists (
+            select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = w.id
+            offset 0))
         limit limits.slots
       ) first
+      union
+      -- A tenant's later jobs can be first by their priority.
+      select p.id, false, false, p.lane_id, p.group_position
+      from _first_parked(target.id, subject.group_key, limits.slots, clock) p
+      where limits.slots > 1
+      union
+      select urgent.id, false, false, urgent.lane_id, urgent.group_position
+      from (values (_turn_queued()), (_turn_unparked())) state (turn)
+      cross join lateral (
+        select w.*
+        from (
+          select * from _waiting_in_group(target.id, subject.group_key, state.turn, tail, clock)
+          where limits.slots > 1
+          limit 1000
+        ) w
+        where w.lane_id > subject.lane_id and w.run_at <= clock
+          and (w.expires_at is null or w.expires_at > clock)
+          and (not w.unevaluated or not exists (
+            select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = w.id
+            offset 0))
+        limit limits.slots
+      ) urgent
+      union
+      select subject.id, false, false, subject.lane_id, _group_position(subject)
+      where limits.slots > 1 and subject.run_at <= clock and subject.lease_until is null
     ) candidate
-    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
+    group by candidate.id, candidate.leased, candidate.lane_id, candidate.group_position
+    order by candidate.leased desc,
+      case when limits.slots = 1 then bool_or(candidate.started)::integer else candidate.lane_id end
+        desc,
+      candidate.group_position, candidate.id
     limit limits.slots);
 
   -- 3. The job waits for its group if other jobs take all slots.
@@ -13117,13 +13052,9 @@ begin
   select 'rate limit',
     format('the queue has reached its rate_limit of %s per %s',
       target.rate_limit, target.rate_interval),
-    null::bigint, max(s.ends_at)
-  from (
-    select c.ends_at, sum(c.n) over (order by c.ends_at desc) as starts
-    from unnest(state.counted_until, state.counted) c (ends_at, n)
-  ) s
-  where s.starts >= target.rate_limit
-  having max(s.ends_at) > clock;
+    null::bigint, r.ends_at
+  from _rate_limited_until(target, state) r (ends_at)
+  where r.ends_at > clock;
 end
 $$;
 
@@ -13138,6 +13069,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   edge record;
   failed_id bigint;
   scanned integer := 0;
@@ -13145,15 +13077,23 @@ begin
   for edge in
     -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
     -- on_id to match the index link_of.
-    select l.on_id, l.child, l.outcome
+    select l.on_id, l.child, l.outcome, l.error
     from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
     union all
     (
-      select l.on_id, l.child, l.outcome
+      select l.on_id, l.child, l.outcome, l.error
       from link l where l.job_id = _explain_links.job_id order by -l.on_id limit 1001
     )
   loop
     scanned := scanned + 1;
+    -- A restored parent is held for this child, whatever its on_dead and its other children do.
+    if edge.on_id = waits_for and edge.error = _with_parent_mark() then
+      return query select 'failed dependency',
+        'this job is held until it is resumed or its child is restored: '
+          || _failure_of(job_id, waits_for),
+        waits_for, null::timestamptz;
+      return;
+    end if;
     -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
     -- link of an acked dependency has no outcome either, so look for the job.
     if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
@@ -13173,10 +13113,10 @@ begin
           when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
             then 'a claim will cancel this job'
           -- Mention a redrive only if the failed job is still stored or has a dead letter.
-          when exists (select from _stored_job(failed_id, _now())) or exists (
+          when exists (select from _stored_job(failed_id, clock)) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
-            then 'this job is held until it is resumed or that job is redriven'
+            then 'this job is held until it is resumed or that job is redriven or restored'
           else 'this job is held until it is resumed'
         end,
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
@@ -13283,7 +13223,9 @@ begin
   select * from _explain_group(target, subject, clock) where subject.group_key is not null
   union all
   select * from _explain_limits(target, clock)
-  where coalesce(target.max_running, target.rate_limit) is not null;
+  where coalesce(target.max_running, target.rate_limit) is not null
+  union all
+  select * from _explain_named_limits(target.id, subject.id, clock);
   blocked := found;
 
   -- An error can precede a wait that has ended, so it counts only during the backoff.
@@ -13409,39 +13351,6 @@ begin
 end
 $$;
 
-create or replace function _drop_legacy_tables()
-returns void
-language plpgsql
-volatile
-set search_path from current
-set lock_timeout = '100 ms'
-as $$
-declare
-  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
-  -- whose snapshots have the deleted rows and not their copies.
-  rows_are_unused constant boolean := _is_read_committed()
-    and current_setting('pgq_install.committed', true) is distinct from '0012';
-  part regclass;
-begin
-  for part in
-    select i.inhrelid::regclass from pg_inherits i
-    where i.inhparent = 'done_job_legacy'::regclass
-      and not _is_subscriber()
-      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
-  loop
-    -- Readers lock the parent first, so none can then be waiting for a child.
-    lock table only done_job_legacy in access exclusive mode;
-    begin
-      execute format('drop table %s', part);
-    exception when dependent_objects_still_exist then
-      null;
-    end;
-  end loop;
-exception when lock_not_available or deadlock_detected then
-  null;
-end
-$$;
-
 create or replace function _finish_release()
 returns void
 language plpgsql
@@ -13549,8 +13458,6 @@ begin
     select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
-  perform _move_legacy_history();
-  perform _drop_legacy_tables();
 end
 $$;
 
@@ -13562,27 +13469,7 @@ set search_path from current
 set jit = off
 as $$
   with recursive classified (relation, class) as (
-    select unnest(v.relations)::regclass::oid, v.class
-    from (
-      values
-        ('jobs', array[
-          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
-          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
-          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
-        ('logged', array[
-          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
-          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
-          'schedule_report', 'operator_action']),
-        ('unlogged', array['import_line', 'import_id'])
-    ) v (class, relations)
+    select r.name::regclass::oid, r.class from _relation_classes() r
     union all
     select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
       p.class
@@ -13717,6 +13604,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A deployment also creates its limits before it locks the queues.
+  perform _import_limits();
   -- A concurrent import of the same jobs must have ended before this one looks for them.
   perform _lock_queue_table();
   skipped := _skip_stored_jobs();
@@ -13731,6 +13620,7 @@ begin
   group by u.id
   order by u.id;
   existing := _import_queues();
+  perform _warn_of_missing_limits(existing);
   perform _import_groups(existing);
   perform _import_external_ids();
   perform _import_keys();
@@ -13842,10 +13732,15 @@ begin
   ) h (name);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
-  -- The existing queue may have a higher group_limit.
-  perform _defer_group_unparks(q), _notify_if_idle(q.id)
+  -- An existing queue may have a higher group_limit. In an export of 0.13 or earlier, the jobs of a
+  -- tenant may be parked behind retries, which now hold no slots.
+  -- With a bound, the call omits held groups, whose limits have not changed in a new queue.
+  perform _defer_group_unparks(q, case when q.id <> all (existing) then unlimited() end),
+    _notify_if_idle(q.id)
   from queue q
-  where q.id = any (existing) and q.current;
+  where q.current and q.id = any (existing || array(
+    select (select v.id from queue v where v.version = i.new_id)
+    from import_id i where i.kind = 'settings'));
 
   insert into imported_job (queue_id, old_id, digest, job_id)
   select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
@@ -13906,7 +13801,7 @@ begin
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
       ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
-      ('retry_state', '{job_id}'), ('schedule', '{name}')
+      ('retry_state', '{job_id}'), ('schedule', '{name}'), ('named_limit', '{name}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -13936,6 +13831,11 @@ begin
   select v.line, 'no queue record matches dead_letter_queue_id'
   from versions v
   where v.dead_letter_queue_id not in (select o.id from versions o)
+  union all
+  select l.line, format('no named_limit record matches the limit %s', n.name)
+  from import_line l, jsonb_path_query(l.fields, '$.options.limits[*] <question mark> (@ != null)') n (name)
+  where l.type = 'queue'
+    and n.name not in (select o.fields -> 'name' from import_line o where o.type = 'named_limit')
   union all
   select l.line, 'no queue record matches its queue and settings'
   from import_line l
@@ -14009,6 +13909,8 @@ begin
   end if;
 
   case type
+    when 'named_limit' then
+      perform _check_limit_record(given);
     when 'queue' then
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
@@ -14035,7 +13937,7 @@ begin
       end if;
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
-        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+        '{failed,max attempts exceeded,max crashes reached,expired,parent died,queue dropped}');
     when 'done_job' then
       perform _check_choice(
         'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
@@ -14126,6 +14028,18 @@ begin
 
   described := _with_letter_queues(
     queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
+  return query
+  select _to_record('named_limit', null, jsonb_build_object(
+    'name', n.name, 'amount', l.amount, 'per', l.per, 'paused_until', l.paused_until,
+    'started_at', s.started_at, 'costs', s.costs))::text
+  from unnest(_limits_of_queues(described)) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral (
+    select array_agg(r.at order by r.at) as started_at, array_agg(r.n order by r.at) as costs
+    from _recent_starts(l.started_at, l.costs, l.span, clock) r
+  ) s
+  order by n.name collate "C";
+
   return query
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
@@ -14283,7 +14197,11 @@ begin
     from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
     where _is_letter_link(l.child, l.outcome)
   )
-  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit'
+      -- Only a cancelled job can have such a link. Without an outcome, it would count as met.
+      || case when l.outcome is null and _queue_of_job(l.on_id) <> all (queue_ids)
+        then jsonb_build_object('outcome', 'cancelled', 'error', 'a prerequisite was not exported')
+        else '{}' end)
     || _json_field('result', l.result))::text
   from waiting w
   cross join lateral (select * from link k where k.job_id = w.id offset 0) l
@@ -14438,6 +14356,7 @@ declare
     where i.kind = 'settings');
   earliest jsonb;
   used record;
+  parked bigint[];
   released bigint := 0::bigint;
 begin
   perform pg_advisory_xact_lock_shared(_import_lock_key(e.id)) from unnest(existing) e (id);
@@ -14464,18 +14383,23 @@ begin
     group by q.id
   ) x;
 
-  insert into job overriding system value
-  select j.*
-  from (
-    select l.fields, q.queue_id,
-      (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
-        as not_before
-    from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
-    where l.type = 'job'
-    window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
-      rows current row)
-  ) x
-  cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j;
+  with inserted as (
+    insert into job overriding system value
+    select j.*
+    from (
+      select l.fields, q.queue_id,
+        (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
+          as not_before
+      from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
+      where l.type = 'job'
+      window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
+        rows current row)
+    ) x
+    cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j
+    returning id, turn
+  )
+  select array_agg(i.id) into parked from inserted i where i.turn = _turn_parked_group();
+  perform _record_parked_ranks(parked);
   return released;
 end
 $$;
@@ -14597,6 +14521,7 @@ begin
   from (
     values
       ('header', null::regclass, '{format,version}'::text[]),
+      ('named_limit', 'named_limit', '{name}'),
       ('queue', 'queue', '{queue,options}'),
       ('group_setting', 'group_setting', '{queue}'),
       ('group_starts', null, '{queue,group_key,started_at,starts}'),
@@ -14624,6 +14549,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'named_limit' then
+    known := known || '{paused_until,started_at,costs}'::text[];  -- from other tables
   elsif type = 'queue' then
     -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
     known := known || '{retry_limit_given,paused_until}'::text[];
@@ -14686,7 +14613,9 @@ set enable_seqscan = off
 set jit = off
 as $$
 declare
-  number bigint := _import_lines_read();
+  -- Line numbers continue from the earlier calls of an unfinished import.
+  lines_setting constant text := _setting_name('import');
+  number bigint := coalesce(nullif(current_setting(lines_setting, true), '')::bigint, 0);
   kind text := (select l.type from import_line l where l.type = 'header');
   line text;
   parsed jsonb;
@@ -14731,7 +14660,7 @@ begin
   end;
   set constraints import_committed deferred;
   insert into import_line select * from unnest(batch);
-  perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
+  perform set_config(lines_setting, case when kind = 'end' then '0' else number::text end, true);
   if kind = 'end' then
     -- Only the export of an earlier release omits anything.
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
@@ -14790,17 +14719,7 @@ declare
   -- skip it, so their jobs lie just above the head.
   near constant bigint[] := array(
     select x.id
-    from (
-      select j.id, j.lease_until
-      from job j
-      where j.lane_id = _expired_leases_past_head.lane_id
-        and j.lane_id > 0
-        and (j.run_at, j.id)
-          >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
-      limit n
-    ) x
+    from (select * from _due_in_lane(lane_id, head, head_id, clock) limit n) x
     where x.lease_until <= clock);
 begin
   -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of
@@ -14989,13 +14908,13 @@ begin
   (select case when q.paused then 'info' else 'warning' end,
     case when q.paused then 'paused with jobs waiting' else 'backlog' end,
     format('queue "%s"', q.name),
-    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
-      date_trunc('second', s.oldest_ready)),
+    format('%s ready%s, the first for %s%s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready), case when not q.paused then a.cause end),
     case when q.paused
       then format('A pause can protect the jobs during an outage or a move between shards. If its '
         'reason has ended, run: select %I.resume_queue(%L);', current_schema(), q.name)
-      else (select * from _backlog_hint(q.id,
-        'Check that workers are running, add workers, or claim larger batches.')) end
+      else coalesce(a.hint,
+        'Check that workers are running, add workers, or claim larger batches.') end
   from late q
   cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
   -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
@@ -15007,7 +14926,9 @@ begin
     from queue_stats(q.name, max_counted) x where g.limited
     offset 0
   ) s
-  where s.oldest_ready > interval '5 minutes'
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where s.oldest_ready > interval '5 minutes' offset 0
+  ) a
   order by q.name);
 end
 $$;
@@ -15286,7 +15207,8 @@ begin
   -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
     refunded := array(
-      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token)
+      order by j.id);
     failed := array(
       select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
       order by 1);
@@ -15299,15 +15221,17 @@ begin
     end if;
   end if;
 
-  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
-  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
+  exhausted := case when locked.exhausted is null then 0
+    else _dead_letter_exhausted(locked.exhausted) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
   late := coalesce(cardinality(locked.late), 0)::bigint;
-  if recovered + late > 0 then
-    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
+  if recovered > 0 then
+    perform _recover_leases(locked.retryable, failed, errors, refunded);
+  end if;
+  if late > 0 then
+    perform _requeue_late_jobs(lane_id, locked.late);
   end if;
   if refunded <> '{}' then
     -- As in release_many, this follows the refund, because it reads the number of attempts.
@@ -15457,12 +15381,15 @@ declare
   key constant bigint :=
     hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
   max_kept constant integer := 16;
+  -- One character for each lock that this transaction has tried to keep.
+  setting constant text := _setting_name('sweeps');
+  tried constant text := coalesce(current_setting(setting, true), '');
 begin
   -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
-  if _sweep_locks_tried() >= max_kept then
+  if length(tried) >= max_kept then
     return _lock_is_free(key);
   end if;
-  perform _count_sweep_lock();
+  perform set_config(setting, tried || '|', true);
   return pg_try_advisory_xact_lock(key);
 end
 $$;
@@ -15498,7 +15425,14 @@ begin
     ) p (grace)
     where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
   ), unserved as materialized (
-    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
+    -- A consumer that does not report leaves no trace while it waits for a rate limit. If the
+    -- queue's workers did report, their end is known without that wait.
+    select d.target, d.id, d.name, d.waited,
+      case when d.grace > '1 minute'
+        and exists (select from worker_report r where _serves_queue(r.queues, d.name))
+        then interval '1 minute' else d.grace end as grace
+    from waiting d
+    where not (served <> '{}' and _serves_queue(served, d.name))
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
@@ -15529,7 +15463,8 @@ begin
   end
   order by d.name)
   union all
-  (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+  (select 'warning', case w.state when 'silent' then 'silent worker' else 'stalled worker' end,
+    format('worker "%s"', w.worker),
     case w.state
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
@@ -15553,12 +15488,14 @@ begin
 
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
-    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    (select * from _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.'))
+    format('more than %s ready, the first for %s%s',
+      o.value, date_trunc('second', b.oldest_ready), a.cause),
+    coalesce(a.hint, 'Add workers, or raise max_backlog with alter_queue.')
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
-  where b.backlog > o.value::integer
+  cross join lateral (
+    select * from _backlog_advice(q.id, clock) where b.backlog > o.value::integer offset 0) a
   order by q.name;
 end
 $$;
@@ -15577,11 +15514,13 @@ as $$
 #variable_conflict use_column
 begin
   return query select * from _snapshot_findings();
-  return query select * from _queue_findings();
+  -- Failing jobs come before the backlogs that they cause.
   return query select * from _job_findings();
+  return query select * from _queue_findings();
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
+  return query select * from _limit_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();
@@ -15683,13 +15622,7 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
-  -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
-  perform _delete_dormant_schedules(array(
-    select s.name
-    from declared_schedule d
-    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-    where d.dormant_since < _now() - interval '30 days'
-    limit n));
+  perform _expire_dormant_schedules(n);
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
@@ -15771,7 +15704,7 @@ declare
   key constant text := (select j.group_key from job j where j.ctid = leader[1]);
 begin
   if key is null then
-    return _order_candidates(ungrouped, '{}', true);
+    return _merge_candidates(ungrouped, '{}');
   end if;
   return _lock_group_batch(target, key, tail, n);
 end
@@ -15805,16 +15738,10 @@ declare
             and j.turn > _turn_holds_slot()
             -- Repeats the predicate of job_line, so that the planner can use that index.
             and j.turn <> _turn_holds_slot()
-          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+          order by j.turn desc, _group_position(j) desc, j.id desc
           offset 0)
         -- It has no slot holder.
-        and not exists (
-          select from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-          offset 0)
+        and not exists (select from _holders_in_group(target.id, g.key, tail) offset 0)
         -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
         -- if no group of the queue is blocked.
         and not exists (
@@ -15826,17 +15753,11 @@ declare
           offset 0)
       then (
         -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
-        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_queued()
-          and coalesce(j.resume_at, j.run_at) >= tail
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
+        select case when not w.unevaluated then w.ctid end
+        from _waiting_in_group(target.id, g.key, _turn_queued(), tail, clock) w
+        where w.run_at <= clock
           -- An expired job keeps its position only if its death will block the group.
-          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-        order by coalesce(j.resume_at, j.run_at), j.id
+          and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
         limit 1
       ) end
     from unnest(groups) g (key));
@@ -15906,10 +15827,34 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  retry_delay constant interval := interval '50 ms';
   clock constant timestamptz := _now();
+  limits constant text[] := (select * from _queue_limits(target.id));
+  place limit_place;
+  paused_until timestamptz;
+  fits_at timestamptz;
   used throttle;
   lease_ends timestamptz[];
 begin
+  if limits is not null then
+    place := _own_place(target.id, limits, clock);
+    if place.job_id is null then
+      -- The queue is in no line, so only a pause delays it. This saves a claim the costly estimate.
+      select max(l.paused_until) into paused_until
+      from unnest(limits) n (name), _limit_state(n.name, clock) l;
+    else
+      select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
+      from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
+      -- The time in the place is outdated if a limit or the line has changed since the queue's last
+      -- claim. If the job now fits later, a claim must renew the place before it times out.
+      fits_at := least(coalesce(fits_at, clock), place.fits_at + _place_timeout() / 2);
+      -- The last claim found a limit locked, or gave way to a higher priority. Without a time, a
+      -- consumer may back off until the place is lost.
+      if fits_at <= clock then
+        fits_at := clock + retry_delay;
+      end if;
+    end if;
+  end if;
   select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if found then
     lease_ends := array(
@@ -15926,13 +15871,8 @@ begin
       group by l.id
       order by 1 desc);
   end if;
-  return greatest(lease_ends[target.max_running], (
-    select max(b.until)
-    from (
-      select c.until, sum(c.n) over (order by c.until desc) as starts
-      from unnest(used.counted_until, used.counted) c (until, n)
-    ) b
-    where b.starts >= target.rate_limit));
+  return greatest(lease_ends[target.max_running], (select * from _rate_limited_until(target, used)),
+    paused_until, fits_at);
 end
 $$;
 
@@ -15952,12 +15892,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   slots integer;
   batch tid[];
   locked tid[];
 begin
   select l.slots, least(n, l.allowance) into slots, n
-  from _group_limits(target, group_key, _now()) l;
+  from _group_limits(target, group_key, clock) l;
   target.group_limit := slots;
   if n = 0 then
     return '{}'::tid[];
@@ -15965,15 +15906,9 @@ begin
   -- The jobs after the first may be parked.
   perform _unpark_group_jobs(
     array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
-  batch := _next_in_groups(
-    target, array[group_key], null, tail, _now(),
-    least(n, 1000000) + coalesce(nullif(target.group_limit, unlimited()), 10) - 1);
-  if target.group_limit > 1 then
-    -- Leading jobs that cannot run yet do not block the remaining slots.
-    batch := batch[(
-      select min(u.idx)
-      from unnest(batch) with ordinality u (ctid, idx)
-      where u.ctid is not null):];
+  batch := _next_in_groups(target, array[group_key], null, tail, _now(), least(n, 1000000));
+  if slots > 1 then
+    return _try_lock_ready(batch, n, _now());
   end if;
   batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- To preserve the order, end the batch at the first job that cannot be locked.
@@ -16010,18 +15945,9 @@ begin
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
-    from (
-      select distinct l.id
-      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
-    ) lane
-    cross join lateral (
-      select r.id, r.token
-      from job r
-      where r.lane_id = lane.id
-        and r.lane_id > 0
-        and r.run_at <= clock
-        and r.lease_until is not null
-    ) j;
+    from _queue_lanes(target.id, clock) l
+    cross join _due_in_lane(l.id, null, null, clock) j
+    where j.lease_until is not null;
     -- The claim may lease nothing, and the next one must not scan the backlog again.
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     values (target.id, state.job_ids, state.tokens, '{}', '{}')
@@ -16072,14 +15998,13 @@ begin
     offset 0
   ) running;
 
-  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
-  into state.counted_until, state.counted
-  from (
-    select c.until, sum(c.n)::integer as n
-    from unnest(state.counted_until, state.counted) c (until, n)
-    where c.until > clock
-    group by c.until
-  ) s;
+  -- The starts count for the current rate_interval, even if they were recorded under another.
+  state.counted_for := coalesce(state.counted_for, target.rate_interval);
+  select coalesce(array_agg(s.at - state.counted_for + target.rate_interval), '{}'),
+    coalesce(array_agg(s.n::integer), '{}'), target.rate_interval
+  into state.counted_until, state.counted, state.counted_for
+  from _recent_starts(
+    state.counted_until, state.counted, target.rate_interval, clock + state.counted_for) s;
   state.queue_id := target.id;
   return state;
 end
@@ -16103,35 +16028,26 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  next_jobs constant tid[] := array(
+  next_jobs tid[];
+begin
+  if target.group_limit > 1 then
+    return _next_in_tenants(target, groups, shares, tail, clock, run);
+  end if;
+  next_jobs := array(
     select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
-    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
-    -- that holder is a candidate in step 2.
+    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free,
+    -- because that holder is a candidate in step 2.
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
-          as free
+        count(*) filter (where not holder.unleased) = 0 as is_free
       from (
-        (
-          select j.ctid, j.lease_until is null as unleased, 1 as slots
-          from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-            -- A group with unlimited slots needs no count, and can have many holders. Read only
-            -- those without a lease that have been due longest.
-            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
-            and (j.lease_until is null or target.group_limit < unlimited())
-          order by j.run_at
-          limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
-        )
+        select h.ctid, h.lease_until is null as unleased
+        from _holders_in_group(target.id, g.key, tail) h
         union all
-        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- A dead job that blocks the group takes the slot. The subquery runs once, and saves the
         -- lookup for each group if no group of the queue is blocked.
-        select null, false as unleased, target.group_limit as slots
+        select null, false as unleased
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
@@ -16144,13 +16060,14 @@ declare
       from (
         select candidate.ctid, candidate.ready,
           bool_or(candidate.stops) over (
-            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+            order by candidate.started desc, candidate.group_position, candidate.id
+            rows unbounded preceding
           ) as stopped
         from (
           (
-            -- Holders between attempts. One that is not ready keeps only its own slot.
+            -- Holders between attempts. One that is not ready keeps the slot.
             select j.ctid, j.id, _has_started(j.token) as started,
-              coalesce(j.resume_at, j.run_at) as due,
+              _group_position(j) as group_position,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
               false as stops
             from job j
@@ -16160,110 +16077,49 @@ declare
           (
             -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
             -- overtake it.
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true as ready,
-              _needs_evaluation(j.linked, j.children) as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_queued()
-              and coalesce(j.resume_at, j.run_at) >= tail
-              and coalesce(j.resume_at, j.run_at) <= clock
-              and j.run_at <= clock
+            select w.ctid, w.id, w.started, w.group_position,
+              not w.unevaluated and (w.expires_at <= clock) is not true as ready,
+              w.unevaluated as stops
+            from _waiting_in_group(target.id, g.key, _turn_queued(), tail, clock) w
+            where w.run_at <= clock
               -- In this scan and the next two, an expired job counts only if its death will block
               -- the group.
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            -- Read 10 more than the share, because those expired jobs are read but not returned.
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+              and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
+            limit coalesce(run, 1)
           )
           union all
           (
-            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
-            -- unparked for a time after `clock` stops the group until then.
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock
-                and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true as ready,
-              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_unparked()
-              and least(j.resume_at, j.run_at) <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            -- Unparked jobs. One that was unparked for a time after `clock` stops the group until
+            -- then.
+            select w.ctid, w.id, w.started, w.group_position,
+              w.run_at <= clock and not w.unevaluated
+                and (w.expires_at <= clock) is not true as ready,
+              w.run_at > clock or w.unevaluated as stops
+            from _waiting_in_group(target.id, g.key, _turn_unparked(), tail, 'infinity') w
+            where least(w.group_position, w.run_at) <= clock
+              and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
+            limit coalesce(run, 1)
           )
           union all
           (
             -- Jobs that are parked for a slot. They must be unparked before a later job runs.
-            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
-              false as ready, true as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_parked_group()
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            select w.ctid, w.id, false as started, w.group_position, false as ready, true as stops
+            from _waiting_in_group(target.id, g.key, _turn_parked_group(), tail, 'infinity') w
+            where w.expires_at is null or w.expires_at > clock or target.dead_group = 'block'
+            limit coalesce(run, 1)
           )
         ) candidate
-        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
-        -- jobs may wait for them. A batch needs only one free slot.
-        order by candidate.started desc, candidate.due, candidate.id
-        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+        -- 3. Give the slot to the first candidate, or to a batch. Started jobs come first, because
+        -- other jobs may wait for them.
+        order by candidate.started desc, candidate.group_position, candidate.id
+        limit case when slots.is_free then coalesce(run, 1) else 0 end
       ) ranked
       -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
       -- jobs that are not ready, so that the caller can end it there.
       where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
     ) chosen);
-begin
   return case when run is null then array_remove(next_jobs, null) else next_jobs end;
-end
-$$;
-
-create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if one_per_group then
-    return array(
-      select x.ctid
-      from job x
-      where x.ctid = any (candidates || array(
-        select y.ctid from job y where y.id = any (free) and y.group_key is null))
-      order by x.lane_id desc, x.run_at, x.id);
-  end if;
-  return array(
-    with candidate as (
-      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
-      from job x where x.id = any (free) and x.group_key is null
-      union all
-      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
-      from unnest(candidates) with ordinality u (ctid, idx)
-      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
-    ), ranked as (
-      select c.*,
-        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
-          as turn,
-        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
-      from candidate c
-    )
-    select r.ctid
-    from ranked r
-    join ranked s on s.rank = r.turn and s.key = r.key
-    order by s.lane_id desc, s.run_at, s.id
-  );
 end
 $$;
 
@@ -16498,6 +16354,7 @@ set search_path from current
 as $$
 declare
   unknown_options jsonb := options;
+  idle_capacity integer[];
   outcomes text[];
   has_one_queue boolean;
   lost_race text;
@@ -16509,6 +16366,10 @@ begin
     perform _check_caller('settle_and_claim');
   end if;
   -- 1. Check the options. Unknown ones are rejected in stage 4.
+  if options -> 'idle_capacity' is not null then
+    idle_capacity := _idle_capacity(options -> 'idle_capacity', queues);
+    options := options - 'idle_capacity';
+  end if;
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.
     unknown_options := '{}';
@@ -16535,6 +16396,20 @@ begin
   -- A call that only settles has no list of queues to check.
   if queues = '{}' and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}' then
     return;
+  end if;
+
+  -- A queue with a rate yields only the jobs that the consumer can start at once.
+  if idle_capacity is not null then
+    job_id := null;
+    outcome := 'has rate';
+    for i in 1..cardinality(queues) loop
+      continue when idle_capacity[i] >= least(n, limits[i]) or not _has_rate(queues[i]);
+      limits := coalesce(limits, array_fill(null::integer, array[cardinality(queues)]));
+      limits[i] := idle_capacity[i];
+      ordinal := i::bigint;
+      queue := queues[i];
+      return next;
+    end loop;
   end if;
 
   -- A single named queue has no list to check and no limits to share.
@@ -16839,26 +16714,6 @@ as $$
     'infinity') end
 $$;
 
-create or replace function _backlog_hint(queue_id bigint, usual text)
-returns setof text
-language sql
-stable
-as $$
-  select case
-    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
-    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
-      'purge_queue.'
-    when _is_paused(target.id, target.paused)
-    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
-    when coalesce(target.max_running, target.rate_limit) is not null
-      and exists (select from _explain_limits(target, _now()))
-    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
-      'the limit with alter_queue, or enqueue fewer jobs.'
-    else usual end
-  from queue target
-  where target.id = queue_id and target.current
-$$;
-
 create or replace function _batch_requests(
   shared job_request,
   items jsonb,
@@ -16938,9 +16793,7 @@ as $$
   left join lateral (
     select h.inhrelid, (select c.relname::text from pg_class c where c.oid = h.inhrelid) as relname
     from pg_inherits h
-    where e.kind = 'primary'
-      and h.inhparent = to_regclass(e.table_name)
-      and (select c.relispartition from pg_class c where c.oid = h.inhrelid)
+    where e.kind = 'primary' and h.inhparent = to_regclass(e.table_name)
     offset 0
   ) p on true
   left join lateral (
@@ -17011,28 +16864,6 @@ begin
 end
 $$;
 
-create or replace function _call_enqueue(
-  queue text,
-  r job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  result constant record := enqueue(
-    queue, r.payload, r.priority, r.delay, r.run_at, r.max_attempts, r.visibility_timeout,
-    r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
-    r.group_key, r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait, r.parent_id,
-    r.depends_on, r.on_dead, r.headers, r.options);
-begin
-  job_id := result.job_id;
-  outcome := result.outcome;
-end
-$$;
-
 create or replace function _check_group_limit(what text, value integer, most integer)
 returns void
 language plpgsql
@@ -17078,6 +16909,17 @@ begin
   if found then
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  -- On two shards, each copy of the limit would grant the whole amount.
+  select format('queue "%s" also uses limit "%s"', q.name, n.name) into split
+  from unnest(_limits_of_queues(ids)) n (name), _queues_of_limits(array[n.name]) q
+  where q.id <> all (ids)
+  order by n.name, q.name
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from the other queues of its limit'
+      using errcode = 'JQ004', detail = split,
+        hint = 'Move all queues of the limit together. The view named_limits lists them.';
   end if;
   perform _begin_move();
   return ids;
@@ -17288,6 +17130,7 @@ begin
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
+  perform _record_discarded_jobs(ids);
   if not has_many_dependents then
     perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
   end if;
@@ -17307,11 +17150,13 @@ set search_path from current
 as $$
 declare
   names text[];
+  limits text[];
   unfinished bigint[];
   finished bigint[];
 begin
   perform _lock_queue_table(linking => true);
   names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  limits := _limits_of_queues(queue_ids);
   perform _delete_moved_schedules(names);
   perform pg_advisory_xact_lock(_lane_lock_key(l.id))
   from lane l
@@ -17342,8 +17187,12 @@ begin
     ), new_shard);
   end if;
   perform _delete_side_rows(unfinished || finished);
+  -- A cancelled job that stays could otherwise be restored and run before its moved prerequisite.
+  update link l set outcome = 'cancelled', error = format('job %s was moved', l.on_id)
+  where l.on_id = any (unfinished) and l.on_id > 0 and l.outcome is null
+    and _queue_of_job(l.job_id) is null;
   delete from job_external_id x where x.queue_id = any (queue_ids);
-  perform _record_discarded_jobs(finished);
+  perform _record_discarded_jobs(unfinished || finished);
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(
@@ -17353,6 +17202,10 @@ begin
     order by j.id
     for update of j), 'queue dropped');
   perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
+  -- Another queue may have been given a limit after the move was interrupted.
+  perform drop_limit(n.name)
+  from unnest(limits) n (name)
+  where not exists (select from _queues_of_limits(array[n.name]));
   return query
   select cardinality(unfinished)::bigint, count(*)
   from dead_job d
@@ -17371,13 +17224,7 @@ declare
   names constant text[] := array(
     select s.name from schedule s where s.queue = any (queues) order by s.name);
 begin
-  perform unschedule(n) from unnest(names) n;
-  delete from pruned_pause p where p.queue = any (queues);
-  delete from schedule_declaration d
-  where (d.schedules && names or d.queues && queues)
-    and not exists (select from schedule s where s.name = any (d.schedules))
-    and not exists (
-      select from queue q where q.current and q.name = any (d.queues) and q.name <> all (queues));
+  perform _delete_schedule(n) from unnest(names) n;
 end
 $$;
 
@@ -17631,7 +17478,7 @@ begin
         perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;
     elsif ids[i] is null then
-      -- _call_enqueue would add about 5% to each job.
+      -- Unlike _enqueue_request, enqueue skips the stages that a job does not need.
       result := enqueue(
         target.name, request.payload, request.priority, request.delay, request.run_at,
         request.max_attempts, request.visibility_timeout, request.expires_in, request.retry_backoff,
@@ -17662,31 +17509,38 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  frequent_attempts constant integer := 5;
   job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
   target queue;
+  request job_request;
 begin
   -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
   -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
   if _is_frequent(due, tick) then
     target := _find_queue(due.queue);
-    if due.max_attempts is null and target.max_attempts > frequent_attempts then
-      due.max_attempts := frequent_attempts;
+    if due.max_attempts is null and target.max_attempts > _frequent_attempts() then
+      due.max_attempts := _frequent_attempts();
     end if;
     if target.keep_dead >= _longest_duration() then
       job_options := jsonb_build_object('keep_dead', _keep_unwanted())
         || coalesce(job_options, '{}');
     end if;
   end if;
-  select e.job_id, e.outcome into job_id, outcome
-  from enqueue(
-    due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
-    visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
-    retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
-    retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
-    retry_jitter => due.retry_jitter, group_key => due.group_key,
-    dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
-    options => job_options) e;
+  request.payload := due.payload;
+  request.priority := due.priority;
+  request.run_at := tick;
+  request.max_attempts := due.max_attempts;
+  request.visibility_timeout := due.visibility_timeout;
+  request.expires_in := due.expires_in;
+  request.retry_backoff := due.retry_backoff;
+  request.retry_factor := due.retry_factor;
+  request.retry_delay := due.retry_delay;
+  request.retry_max_delay := due.retry_max_delay;
+  request.retry_jitter := due.retry_jitter;
+  request.group_key := due.group_key;
+  request.dedup_key := due.dedup_key;
+  request.headers := _tick_headers(due.headers, due.name, tick);
+  request.options := job_options;
+  select e.job_id, e.outcome into job_id, outcome from _enqueue_request(due.queue, request) e;
 end
 $$;
 
@@ -17737,8 +17591,6 @@ as $$
       '(id, keep_until)'),
     ('done_job_expiry_day', 'done_job_expiring', 'plain',
       '(((keep_until at time zone ''UTC'')::date))'),
-    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
-      '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
     ('failure_hook_pkey', 'failure_hook', 'primary',
@@ -17753,8 +17605,6 @@ as $$
       '(letter_id) where letter_id is not null'),
     ('follow_up_lost', 'follow_up', 'plain',
       '(died_at) where follow_up_id is null'),
-    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
-      '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
     ('group_setting_pkey', 'group_setting', 'primary',
@@ -17811,6 +17661,10 @@ as $$
       '(job_id, depth, name)'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
+    ('limit_pause_pkey', 'limit_pause', 'primary',
+      '(name)'),
+    ('limit_usage_pkey', 'limit_usage', 'primary',
+      '(name, seq)'),
     ('link_of', 'link', 'unique',
       '(job_id, (-on_id))'),
     ('link_on', 'link', 'plain',
@@ -17819,10 +17673,16 @@ as $$
       '(lane_id, seq)'),
     ('moved_jobs_pkey', 'moved_jobs', 'primary',
       '(last_id)'),
+    ('named_limit_pkey', 'named_limit', 'primary',
+      '(name)'),
     ('operator_action_pkey', 'operator_action', 'primary',
       '(key)'),
     ('operator_action_age', 'operator_action', 'plain',
       '(began_at)'),
+    ('parked_rank_order', 'parked_rank', 'plain',
+      '(queue_id, group_key, lane_id desc, group_position, job_id)'),
+    ('parked_rank_sweep', 'parked_rank', 'plain',
+      '(sweep_at)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
     ('passed_producer_pkey', 'passed_producer', 'primary',
@@ -17871,6 +17731,8 @@ as $$
       '(queue, due_at)'),
     ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
       '(application, digest)'),
+    ('schedule_definition_pkey', 'schedule_definition', 'primary',
+      '(schedule, digest)'),
     ('schedule_option_pkey', 'schedule_option', 'primary',
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
@@ -17927,8 +17789,10 @@ begin
     array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
   into ids, others, crowded
   from (
-    select j.id, case when whole then _queue_of(j.lane_id) = queue_id
-      else _expires_for(queue_id, j.lane_id) end as own
+    -- A claim also prefers the jobs that become dead letters in its queue.
+    select j.id, _queue_of(j.lane_id) = queue_id or not whole and (queue_id = (
+      select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
+    )) is true as own
     from job j
     where j.expires_at between checked_at - _expiry_overlap() and clock
     order by j.expires_at desc
@@ -18020,23 +17884,6 @@ language sql
 immutable
 return lease_until in ('-infinity', enqueued_at);
 
-create or replace function _expires_for(queue_id bigint, lane_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
-    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
-  ), false);
-end
-$$;
-
 create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
 returns timestamptz
 language sql
@@ -18065,16 +17912,10 @@ begin
   return jsonb_build_object(
     'schedule', array(select s::text from schedule s where s.name = any (names)),
     'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
-    'schedule_owner', array(
-      select o::text from schedule_owner o
-      where o.schedule = any (names)
-        or o.state = 'pruned' and o.queues && queues
-          and not exists (select from schedule s where s.name = o.schedule)),
     'declared_schedule', array(
       select d::text from declared_schedule d where d.schedule = any (names)),
-    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
-    'schedule_declaration', array(
-      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+    'schedule_definition', array(
+      select f::text from schedule_definition f where f.schedule = any (names)));
 end
 $$;
 
@@ -18138,17 +17979,6 @@ begin
       using errcode = '22023', hint = 'Use a string such as "2030-01-31T12:00:00Z".';
   end;
   return _new_run_time(run_at, _duration_option(filter, 'new_delay'));
-end
-$$;
-
-create or replace function _flag_queue_side_rows(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  perform _add_lane(_lane_id(queue_id), linked => true);
 end
 $$;
 
@@ -18235,39 +18065,18 @@ returns table (since timestamptz)
 language sql
 stable
 as $$
-  select w.since
-  from (
-    values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-      (_turn_parked_group(), '-infinity')
-  ) state (turn, since)
+  select w.group_position
+  from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
   cross join lateral (
-    select x.since
-    from (
-      select j.id, j.run_at, coalesce(j.resume_at, j.run_at) as since
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit n + 100
-    ) x
+    select x.group_position
+    from (select * from _waiting_in_group(queue_id, key, state.turn, tail, clock) limit n + 100) x
     where state.turn = _turn_parked_group() or x.run_at <= clock
       or (select * from _is_postponed(queue_id, key, x.run_at, x.id))
     limit n
   ) w
   union all (
-    select x.since
-    from (
-      select j.id, j.run_at, j.lease_until, coalesce(j.resume_at, j.run_at) as since
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-      limit n + 100
-    ) x
+    select x.group_position
+    from (select * from _holders_in_group(queue_id, key, tail) limit n + 100) x
     where x.lease_until is null
       and (x.run_at <= clock or (select * from _is_postponed(queue_id, key, x.run_at, x.id)))
     limit n)
@@ -18423,7 +18232,7 @@ as $$
   select exists (
     select from job j
     where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn = _turn_parked_group()
-    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    order by _group_position(j) desc, j.id desc
     offset 0)
 $$;
 
@@ -18443,9 +18252,9 @@ begin
     where _queue_of(j.lane_id) = queue_id
       and j.group_key = key
       and j.turn = _turn_queued()
-      and coalesce(j.resume_at, j.run_at) between _queue_tail(queue_id, clock) and clock
+      and _group_position(j) between _queue_tail(queue_id, clock) and clock
       and j.run_at <= clock
-    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    order by _group_position(j) desc, j.id desc
     offset 0);
 end
 $$;
@@ -18479,6 +18288,7 @@ declare
   limits record;
   holders bigint[];
   postponed bigint[] := '{}'::bigint[];
+  first record;
   waiting bigint;
   had_parked boolean;
   parked boolean;
@@ -18496,8 +18306,6 @@ begin
     return false;
   end if;
 
-  -- The holders of several limited slots are parked together, because one that remained would start
-  -- before the earlier ones.
   holders := array(
     select j.id from job j
     where _queue_of(j.lane_id) = target.id
@@ -18505,7 +18313,7 @@ begin
       and j.turn = _turn_holds_slot()
       and j.run_at between tail and clock
       and j.lease_until is null
-    limit case when limits.slots in (1, unlimited()) then n else 10000 end
+    limit n
     for update skip locked);
   if limits.slots = 1 then
     postponed := holders;
@@ -18515,26 +18323,36 @@ begin
   parked := _park_group_jobs(target, key, holders, n, tail, clock);
 
   if (parked or had_parked) and postponed = '{}' then
+    -- Claims meet the group in the lane of its postponed job, so that must be a tenant's first.
+    select p.id, p.lane_id into first
+    from _first_parked(target.id, key, 1, clock) p where limits.slots > 1;
     select j.id into waiting
     from postponed_job p
     cross join lateral (
       select x.id from job x
       where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+        and (x.lane_id < first.lane_id) is not true
       for no key update skip locked
     ) j
     where p.queue_id = target.id and p.group_key = key and p.run_at > clock
     limit 1;
     if waiting is null then
       postponed := array(
+        select j.id from job j where j.id = first.id and j.turn + 0 = _turn_parked_group()
+        for update skip locked);
+    end if;
+    -- If that job is locked, the oldest one that is not takes its place, as in a sequence.
+    if waiting is null and postponed = '{}' then
+      postponed := array(
         select j.id from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = key
           and j.turn = _turn_parked_group()
           and (j.expires_at is null or j.expires_at > clock)
-        order by coalesce(j.resume_at, j.run_at), j.id
+        order by _group_position(j), j.id
         limit 1
         for update skip locked);
-    elsif not had_parked then
+    elsif waiting is not null and not had_parked then
       -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
       update job j set awaited = true where j.id = waiting;
     end if;
@@ -18545,7 +18363,7 @@ begin
       least(limits.held_until, clock + interval '1 hour'), _register_job_lanes(postponed));
     -- test point: postpone group
     update job j
-    set resume_at = coalesce(j.resume_at, j.run_at),
+    set resume_at = _group_position(j),
       run_at = until,
       turn = case when j.turn = _turn_holds_slot() then j.turn else _turn_unparked() end,
       awaited = true
@@ -18671,27 +18489,10 @@ begin
   delete from schedule_option o where o.schedule = any (names);
   insert into schedule_option
   select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
-  -- This shard may remember a pruned schedule of the same name.
-  delete from schedule_owner o where o.schedule = any (names);
-  insert into schedule_owner
-  select o.*
-  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
-    unnest(array[r::schedule_owner]) o
-  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
-  on conflict do nothing;
-  delete from pruned_pause p where p.schedule = any (names);
-  insert into pruned_pause
-  select p.*
-  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
-  where not exists (select from schedule s where s.name = p.schedule)
-  on conflict do nothing;
-  -- A list that either shard has seen replaced must remain an older list.
-  insert into schedule_declaration as d
-  select (r::schedule_declaration).*
-  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
-  on conflict (application, digest) do update
-  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
-  where d.replaced_at is null;
+  delete from schedule_definition f where f.schedule = any (names);
+  insert into schedule_definition
+  select (r::schedule_definition).*
+  from jsonb_array_elements_text(exported -> 'schedule_definition') r;
   -- A schedule that skips overlapping ticks needs the new id of its last job.
   update schedule s
   set last_job_id = (
@@ -18812,9 +18613,9 @@ begin
   clock := _producer_clock(lane);
   with inserted as (
     insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
-    select lane, clock, clock, target.version, clock + target.expires_in, target.keep_done,
+    select lane, u.clock, u.clock, target.version, u.clock + target.expires_in, target.keep_done,
       u.payload
-    from (select unnest(payloads)) u (payload)
+    from (select unnest(payloads), _batch_clock(clock)) u (payload, clock)
     where _fits(u.payload, target.max_payload)
     returning id
   )
@@ -18936,6 +18737,7 @@ as $$
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
       ('report_outage', 'function', '{worker}', '0013', 'worker'),
+      ('apply_task_options', 'function', '{worker}', '0014', 'worker'),
       ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
       ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
@@ -19003,7 +18805,16 @@ as $$
       ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
       ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('alter_group_limits', 'function', '{admin}', '0014', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('create_limit', 'function', '{admin}', '0014', 'custom'),
+      ('set_limit', 'function', '{admin}', '0014', 'custom'),
+      ('drop_limit', 'function', '{admin}', '0014', 'custom'),
+      ('pause_limit', 'function', '{worker,control,admin}', '0014', 'custom'),
+      ('pause_limits', 'function', '{worker,control,admin}', '0014', 'custom'),
+      ('list_limits', 'function', '{worker,observer,admin}', '0014', 'custom'),
+      ('get_queue_limits', 'function', '{worker,observer,admin}', '0014', 'worker'),
+      ('named_limits', 'view', '{observer,admin}', '0014', 'custom'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
       ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
       ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
@@ -19031,8 +18842,10 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_children', 'function', '{observer,admin}', '0014', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('backlog_limits', 'function', '{observer,admin}', '0014', 'custom'),
       ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
@@ -19169,9 +18982,7 @@ begin
         select from job j
         where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
         union all
-        select from job j
-        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
-          and j.lease_until is null
+        select from _holders_in_group(q.id, g.key, '-infinity') h where h.lease_until is null
         limit 1000
       ) behind
       limit 1000
@@ -19420,13 +19231,17 @@ volatile
 set search_path from current
 as $$
 declare
+  queue_names constant text[] := array(
+    select q.name from queue q where q.id = any (queue_ids) and q.current);
   ids bigint[];
   digests bigint[];
 begin
-  perform from schedule s
-  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
-  order by s.name
+  -- The move deletes these rows later, and a starting worker locks them before the schedules.
+  perform from declared_schedule d
+  where d.schedule in (select s.name from schedule s where s.queue = any (queue_names))
+  order by d.schedule
   for update;
+  perform from schedule s where s.queue = any (queue_names) order by s.name for update;
   with dead as (
     select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
     from dead_job d
@@ -19443,6 +19258,10 @@ begin
   )
   select array_agg(u.id), array_agg(u.hash) into ids, digests
   from (table dead union all table live) u (id, hash);
+  perform from named_limit l
+  where l.name = any (_limits_of_queues(queue_ids) collate "C")
+  order by l.name
+  for update;
   return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
 end
 $$;
@@ -19818,24 +19637,8 @@ declare
 begin
   for ready in
     select r.ctid, r.id, r.group_key, s.since
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.ctid, j.id, j.group_key, j.attempt, j.turn
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
-    ) r
+    from _lane_heads(queue_id, clock) l
+    cross join _due_in_lane(l.id, l.head, l.head_id, clock) r
     left join lateral (
       select i.since
       from suspect i
@@ -19845,6 +19648,7 @@ begin
         and (r.turn is null or r.turn = _turn_holds_slot())
       offset 0
     ) s on true
+    where r.ready
   loop
     if ready.since is not null then
       ctids := ctids || ready.ctid;
@@ -19872,9 +19676,10 @@ begin
     stamp := _register_job_lanes(ids[1:in_front]);
     update job j
     set run_at = stamp + delays[array_position(ids, j.id)],
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+      resume_at = case when j.group_key is not null then _group_position(j) end
     where j.ctid = any (ctids);
     if found then
+      perform _free_tenant_slots(ids[1:in_front]);
       perform _record_progress(queue_id);
     end if;
   end if;
@@ -19945,7 +19750,8 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  clock constant timestamptz := _now();
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
   ids bigint[];
   kept bigint[];
   last_at timestamptz;
@@ -20067,12 +19873,8 @@ begin
     select x.group_key, count(*) as jobs, min(x.since) as since
     from (
       select j.group_key, coalesce(j.lease_until, j.run_at) as since
-      from job j
-      where j.lane_id = lane
-        and j.lane_id > 0
-        and j.run_at between coalesce(tail, '-infinity') and clock
-        and (j.lease_until is null or j.lease_until <= clock)
-      order by j.run_at, j.id
+      from _due_in_lane(lane, tail, null, clock) j
+      where j.lease_until is null or j.lease_until <= clock
       limit n
     ) x
     group by x.group_key
@@ -20090,13 +19892,8 @@ as $$
   from _queue_lanes(queue_id, clock) l
   cross join lateral (
     select coalesce(j.lease_until, j.run_at) as since
-    from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (l.tail, l.tail_id)
-      and j.run_at <= clock
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
+    from _due_in_lane(l.id, l.tail, l.tail_id, clock) j
+    where j.lease_until is null or j.lease_until <= clock
     limit n
   ) ready
 $$;
@@ -20113,6 +19910,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock timestamptz;
   queue_position timestamptz;
   scan record;
   examined bigint;
@@ -20147,7 +19945,8 @@ begin
 
     -- 2. Purge the part of the range that lies before the queue's position.
     -- _purge_by_queue_retention reads everything after the position.
-    queue_position := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    clock := _now();
+    queue_position := (select s.dead_after from _dead_scan_start(queue_id, clock) s);
     if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
       scan.dead_until := least(scan.dead_until, queue_position);
       select count(*), max(d.dead_at) into examined, last_at
@@ -20333,7 +20132,7 @@ begin
         stored.worker := null;
       end if;
       if stored.turn is not null and stored.run_at < earliest then
-        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.resume_at := _group_position(stored);
         stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
           else stored.turn end;
         stored.awaited := true;
@@ -20390,7 +20189,6 @@ as $$
 declare
   clock constant timestamptz := _now();
   delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
-  item loose_end;
 begin
   if release(job_id, token, delay) not in ('released', 'cancelled') then
     return 'lost';
@@ -20399,18 +20197,7 @@ begin
   set children = null, turn = coalesce(j.turn, _turn_queued())
   where j.id = _release_to_wait.job_id and j.children = 0
     and exists (select from link l where l.job_id = j.id and l.child offset 0);
-  select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
-  from job j
-  cross join lateral (
-    select * from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0) q
-  cross join lateral _group_limits(q, j.group_key, clock) l
-  where j.id = job_id and j.group_key is not null and l.slots > 1;
-  if found then
-    update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
-    perform _unpark_group_jobs(array[item]);
-  else
-    perform _yield_slot_to_children(job_id);
-  end if;
+  perform _yield_slot_to_children(job_id);
   return 'waiting';
 end
 $$;
@@ -20691,12 +20478,6 @@ begin
 end
 $$;
 
-create or replace function _rollout_period()
-returns interval
-language sql
-immutable
-return interval '1 hour';
-
 create or replace function _schedule_dead_purges(ids bigint[])
 returns void
 language plpgsql
@@ -20726,39 +20507,6 @@ begin
 end
 $$;
 
-create or replace function _schedule_from_json(definition jsonb)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  given record;
-  unknown text;
-begin
-  select * into given
-  from jsonb_to_record(definition) r (
-    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
-    misfire_window interval, overlap text, priority integer, max_attempts integer,
-    visibility_timeout interval, expires_in interval, retry_backoff text,
-    retry_factor double precision, retry_delay interval, retry_max_delay interval,
-    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
-  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) <question mark> k;
-  if unknown is not null then
-    raise exception 'unknown argument of a schedule'
-      using errcode = 'JQ005',
-        detail = format('key "%s"', left(unknown, 200)),
-        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
-  end if;
-  return schedule(
-    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
-    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
-    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
-    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
-    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
-end
-$$;
-
 create or replace function _set_run_time(subject job, wanted timestamptz)
 returns void
 language plpgsql
@@ -20772,7 +20520,7 @@ as $$
 declare
   stamp constant timestamptz := _register_producer(subject.lane_id);
   due constant timestamptz := greatest(wanted, stamp);
-  old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
+  old_position constant timestamptz := _group_position(subject);
   lifetime interval;
   times record;
   items loose_end[];
@@ -20819,6 +20567,7 @@ begin
       and p.run_at > stamp
       and p.job_id = subject.id;
     perform _unpark_group_jobs(items);
+    perform _free_tenant_slots(array[subject.id]) where due > stamp;
   end if;
   if subject.run_at < 'infinity' then
     perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);
@@ -20934,13 +20683,7 @@ as $$
 declare
   tail constant timestamptz := _queue_tail(queue_id, clock);
 begin
-  return array(
-    select h.id
-    from job h
-    where _queue_of(h.lane_id) = queue_id
-      and h.group_key = key
-      and h.turn = _turn_holds_slot()
-      and h.run_at >= tail);
+  return array(select h.id from _holders_in_group(queue_id, key, tail) h);
 end
 $$;
 
@@ -20973,13 +20716,6 @@ returns text
 language sql
 volatile
 return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;
-
-create or replace function _spread_clock(clock timestamptz, n integer)
-returns timestamptz[]
-language sql
-stable
-return array(
-  select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
 
 create or replace function _start_custom_lease(
   visibility_timeout interval,
@@ -21201,7 +20937,8 @@ as $$
 declare
   clock constant timestamptz := _now();
   until constant timestamptz := clock - interval '1 minute';
-  stored constant timestamptz := _group_limits_swept_until();
+  setting constant text := _setting_name('group_limits_swept');
+  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
   -- A session continues where its last call ended, so that it does not pass the deleted rows that a
   -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
   -- committed late.
@@ -21233,38 +20970,8 @@ begin
   if greatest(throttles, postponed, settings) = n then
     return true;
   end if;
-  perform _record_group_limit_sweep(until);
+  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
   return false;
-end
-$$;
-
-create or replace function _sweep_job_retentions(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select r.ctid from job_retention r
-    where r.sweep_at <= clock
-    order by r.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from job_retention r
-  where r.ctid = any (due)
-    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
-  update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
-  return cardinality(due) = n;
 end
 $$;
 
@@ -21276,12 +20983,18 @@ set search_path from current
 as $$
 begin
   return true = any (array[
-    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
+    _sweep_discarded_jobs(n),  -- It makes rows due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
-    _sweep_retry_states(n)]);
+    _sweep_attempt_starts(n), _sweep_group_limits(n), _sweep_steps(n), _sweep_crash_counts(n),
+    _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_side_table('step_failure', n),
+    _sweep_side_table('retry_state', n),
+    -- These options apply only to a job that is dead or can still die.
+    _sweep_side_table('job_retention', n, '6 hours', '{live,dead,cancelled}'),
+    _sweep_side_table('failure_hook', n, '6 hours', '{live,dead,cancelled}'),
+    -- A redriven job gets a new hint when it is parked again.
+    _sweep_side_table('parked_rank', n, '6 hours', '{live,cancelled}'),
+    _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end
 $$;
 
@@ -21532,6 +21245,8 @@ begin
           and _is_predecessor_link(l.child, l.result)) end,
       turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
+      last_error = case when j.on_dead = 'hold' and not _is_parked(j.turn)
+        then _last_attempt_error(j.id) else j.last_error end,
       waits_for = null,
       children = null
     where j.id = any (ids);
@@ -21781,80 +21496,49 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  -- Unrelated services may use the same default name, and all Django projects do.
-  name_is_shared constant boolean :=
-    starts_with(application collate "C", 'default:') or application = 'django';
-  list schedule_declaration;
-  owner schedule_declaration;
-  clock timestamptz;
-  status record;
-  refused boolean;
-  item record;
-  changed text[] := array[]::text[];
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  -- The Django workers of package 0.13 all pass `django`.
+  named_application constant text collate "C" := case
+    when not starts_with(application collate "C", 'default:') then nullif(application, 'django')
+  end;
+  definition jsonb;
 begin
-  -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  list := _new_declaration(
-    regexp_replace(application collate "C", '^default:', ''), schedules, queues);
-  -- In schedule_owner, null queues identify a named application.
-  owner := list;
-  owner.queues := coalesce(queues, case when name_is_shared then array[]::text[] end);
+  if not coalesce(
+    octet_length(regexp_replace(application collate "C", '^default:', '')) between 1 and 200, false)
+  then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  elsif schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  elsif cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+  perform _check_queue_list(coalesce(queues, '{}'));
 
-  -- Decide whether it applies. Code has no version that the database could compare, so lists are
-  -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
-  -- that the rollout has not reached. One that arrives later is a rollback.
-  lock table schedule_declaration in share row exclusive mode;
-  clock := _now();
-  status := _declaration_status(list);
-  refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
-
-  -- Apply the list to each schedule. One without a definition is no longer listed.
-  for item in
-    select * from _declaration_items(list, schedules, name_is_shared) s
-    order by s.name collate "C"
+  -- A new name has no row to lock. This mode does not block the writes of reports.
+  lock table schedule_definition in share update exclusive mode;
+  for name, definition in
+    select (d ->> 'name') collate "C", d from unnest(schedules) d
+    union all
+    select d.schedule, null
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.application = named_application and d.schedule <> all (names)
+      and coalesce(_queues_of_service(d) collate "C" && queues, true)
+    order by 1
   loop
-    name := item.name;
-    -- A schedule that only the newer list has stops with its workers, so a rollback needs no force.
-    continue when refused and item.definition is null and prune is not true;
-    -- A schedule that was deleted while dormant returns, and stops again with the old worker.
-    if refused and (item.present or item.declared_digest is not null) then
-      outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
-        then 'unchanged' else 'refused' end;
-    elsif item.definition is not null then
-      if not name_is_shared and force is not true then
-        perform _check_schedule_owner(list, item.definition);
-      end if;
-      outcome := case
-        when not _declare_schedule(owner, item.definition) then 'unchanged'
-        when status.replaced_at is not null then 'reverted'
-        when not item.present then 'created'
-        when item.overwritten then 'overwritten'
-        when status.in_force then 'payload updated'
-        else 'updated' end;
-    elsif prune and not item.awaits_dormancy then
-      continue when not _prune_schedule(name, clock);
-      outcome := 'pruned';
+    if definition is not null then
+      outcome := _declare_definition(definition, named_application, queues);
+    elsif prune then
+      outcome := case when _prune_unlisted(name) then 'pruned' else 'undeclared' end;
     else
-      update schedule_owner o set state = 'undeclared'
-      where o.schedule = name collate "C" and o.state = 'declared';
       outcome := 'undeclared';
-    end if;
-    if outcome not in ('unchanged', 'undeclared') then
-      changed := changed || name;
     end if;
     return next;
   end loop;
-
-  -- Record the list, or its refusal if it would have changed a schedule.
-  if not refused then
-    perform _put_list_in_force(list, changed, status.in_force, name_is_shared, clock);
-    perform _forget_old_declarations(clock);
-  elsif changed <> '{}' then
-    update schedule_declaration d set refused_at = clock
-    where d.application = list.application and d.outline = list.outline
-      and d.replaced_at = status.replaced_at;
-  end if;
 end
 $$;
 
@@ -22116,7 +21800,7 @@ begin
   if not found then
     return false;
   end if;
-  perform _wake_groups(target, group_key);
+  perform _wake_groups(target, group_key collate "C");
   return true;
 end
 $$;
@@ -22299,7 +21983,7 @@ begin
     return false;
   end if;
   -- Jobs that were parked or postponed under the old limits may now be able to run.
-  perform _wake_groups(target, group_key);
+  perform _wake_groups(target, group_key collate "C");
   return true;
 end
 $$;
@@ -22638,7 +22322,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  cause constant text := _failure_of(dependent.id, failed_id);
+  cause constant text := coalesce(
+    _failure_of(dependent.id, failed_id), format('job %s has taken its dedup key', failed_id));
   ended done_job;
 begin
   delete from job j where j.id = dependent.id;
@@ -22954,6 +22639,16 @@ begin
 end
 $$;
 
+create or replace function _error_message(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(split_part(ltrim(
+  case when starts_with(error collate "C", 'Traceback (')
+    then regexp_replace(error collate "C", E'^[^\n]*(<question mark>:\n [^\n]*)*\n', '')
+    else error
+  end, E'\n ' || chr(13)), E'\n', 1), 1000), E' \t' || chr(13)), '');
+
 create or replace function _excess_privileges()
 returns table (grantee oid, kind text, object text, privilege text, held boolean)
 language sql
@@ -23032,35 +22727,24 @@ begin
   select x.id into subject
   from (
     (
-      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-        and (j.lease_until > clock) is not true
+      select h.id, _turn_holds_slot() as turn, h.run_at, h.group_position, h.unevaluated
+      from _holders_in_group(queue_id, key, tail) h
+      where (h.lease_until > clock) is not true
       limit 1000
     )
     union all
-    select first.*
+    select w.id, state.turn, w.run_at, w.group_position, w.unevaluated
     from unnest(array[
       _turn_queued(), _turn_unparked(), _turn_parked_group(), _turn_parked_dependency()
     ]) state (turn)
     cross join lateral (
-      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit 1000
-    ) first
+      select * from _waiting_in_group(queue_id, key, state.turn, '-infinity', 'infinity') limit 1000
+    ) w
   ) x
   -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
   -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
   order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
-    _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
+    x.unevaluated, x.group_position, x.id
   limit 1;
 
   -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass
@@ -23070,7 +22754,7 @@ begin
     select e.reason, e.detail,
       -- These reasons concern the queue or the group, and no single job.
       case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
-          'rate limit', 'no live worker') then null
+          'rate limit', 'limit paused', 'no live worker') then null
         else coalesce(e.blocking_job_id, subject) end,
       e.until
     into reason, detail, blocking_job_id, until
@@ -23102,6 +22786,12 @@ as $$
 begin
   return (
     select case
+      when l.error = _with_parent_mark() then format('job %s was cancelled with its parent, and %s',
+        failed_id, case _child_obstacle(failed_id)
+          when 'gone' then 'is not in history'
+          when 'queue dropped' then 'its queue was dropped'
+          when 'duplicate' then 'another job has its dedup key or external id'
+          else 'has not returned yet' end)
       when l.outcome = 'cancelled' then coalesce(l.error, format('job %s was cancelled', failed_id))
       else concat_ws(': ', format('job %s died', failed_id),
         coalesce(l.error, (select d.reason from dead_job d where d.id = failed_id)))
@@ -23129,38 +22819,29 @@ as $$
 declare
   first record;
 begin
-  select l.id, l.xmax into first
-  from (
-    (
-      select j.id, j.xmax, true as holds_slot, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at between tail and clock
-        and j.lease_until is null
-      order by j.run_at
-      limit _holder_lookahead()
-    )
-    union all
-    select x.id, x.xmax, false, x.due
-    from (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-      (_turn_parked_group(), '-infinity')) state (turn, since)
-    cross join lateral (
-      select j.id, j.xmax, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-        and (j.run_at <= clock or j.turn = _turn_parked_group())
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit 1
-    ) x
-  ) l
-  order by l.holds_slot desc, l.due, l.id
-  limit 1;
+  select j.id, j.xmax into first
+  from job j
+  where j.ctid = (
+    select l.ctid
+    from (
+      (
+        select h.ctid, h.id, true as holds_slot, h.group_position
+        from _holders_in_group(queue_id, key, tail) h
+        where h.run_at <= clock and h.lease_until is null
+        order by h.run_at
+        limit _holder_lookahead()
+      )
+      union all
+      select x.ctid, x.id, false, x.group_position
+      from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
+      cross join lateral (
+        select * from _waiting_in_group(queue_id, key, state.turn, tail, clock) w
+        where w.run_at <= clock or state.turn = _turn_parked_group()
+        limit 1
+      ) x
+    ) l
+    order by l.holds_slot desc, l.group_position, l.id
+    limit 1);
   -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
   if not found or first.xmax = '0'::xid then
     return false;
@@ -23246,7 +22927,7 @@ as $$
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
       else format('Find out why the function changed. To restore it, start psql as the owner of '
-        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'the schema in the folder below sql/ that has %1$s.sql of release %2$s (or of the '
         'last release that had this file), and run: '
         'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
         'select %3$I.repair(); commit;',
@@ -23278,38 +22959,16 @@ stable
 as $$
   select count(*), count(*) filter (where x.lease_until > clock)
   from (
-    select j.lease_until
-    from job j
-    where _queue_of(j.lane_id) = queue_id
-      and j.group_key = key
-      and j.turn = _turn_holds_slot()
-      and j.run_at >= tail
+    select h.lease_until from _holders_in_group(queue_id, key, tail) h
     union all
     (
       select null::timestamptz
       from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn <> _turn_holds_slot()
-      order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+      order by j.turn desc, _group_position(j) desc, j.id desc
     )
     limit n
   ) x
-$$;
-
-create or replace function _has_outlasted_children(job_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-begin
-  return exists (select from link l where l.job_id = job_id and l.child offset 0)
-    and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
-end
 $$;
 
 create or replace function _ids_to_lock(ids bigint[], descendants boolean)
@@ -23552,7 +23211,7 @@ begin
       'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
       'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
       'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
-      'retry_max_delay', _max_retry_delay(j.retry_delay, j.retry_max_delay, origin),
+      'retry_max_delay', coalesce(j.retry_max_delay, _max_retry_delay(j.retry_delay, null, origin)),
       'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
   || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
     'keep_done',
@@ -23574,8 +23233,22 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+#variable_conflict use_variable
+declare
+  parent_id constant bigint := (
+    select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
 begin
-  return (select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
+  -- Most calls end here, and so take no lock on history.
+  if parent_id is null
+    or exists (select from job j where j.id = parent_id)
+    or exists (select from dead_job d where d.id = parent_id)
+    or exists (
+      select from link l
+      where l.on_id = parent_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+  then
+    return parent_id;
+  end if;
+  return (select d.id from done_job d where d.id = parent_id and d.restore_data <question mark> 'cause' limit 1);
 end
 $$;
 
@@ -23900,6 +23573,7 @@ declare
   origin queue;
   saved record;
   had record;
+  own jsonb := '{}'::jsonb;
   matching queue;
   dead dead_job;
   detail text;
@@ -23933,9 +23607,7 @@ begin
     ) v
     where _job_settings(v, had.own) = had.applied
     limit 1;
-    -- An own value is stored even if it equals the queue's.
-    matching := jsonb_populate_record(matching, (
-      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+    own := had.own;
   end if;
   if matching.id is not null then
     origin := matching;
@@ -23946,6 +23618,9 @@ begin
     order by q.expires_in is null desc, q.version desc
     limit 1;
   end if;
+  -- An own value is stored even if it equals the queue's.
+  origin := jsonb_populate_record(origin, (
+    select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(own) k));
   dead.id := _replayed_id(letter_id);
   -- A higher epoch is that of another installation, from which the dead letter was imported.
   dead.token := case
@@ -23972,7 +23647,8 @@ begin
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
   dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
-    _max_retry_delay(dead.retry_delay, null, origin));
+    case when not own <question mark> 'retry_max_delay'
+      then _max_retry_delay(dead.retry_delay, null, origin) end);
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception
@@ -24095,6 +23771,8 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      -- The index returns the jobs in id order, which their groups keep.
+      _batch_clock(stamp) as clock,
       -- A job that 0003 stored or exported can have the run time of a wait, which is no delay.
       case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
         then 'redrive with parent' else 'redrive' end as entry
@@ -24105,11 +23783,14 @@ begin
   insert into job overriding system value
   select j.*
   from removed r
-  cross join _reenter_job(r.dead, r.entry, stamp,
+  cross join _reenter_job(r.dead, r.entry, r.clock,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   delete from retry_state s where s.job_id = any (ids);
+  -- Unlike _record_discarded_jobs, this looks for no side rows, since most dead jobs have some.
+  insert into discarded_job (job_id) select distinct unnest(ids)
+  on conflict on constraint discarded_job_pkey do update set job_id = excluded.job_id where false;
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -24162,14 +23843,18 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   root bigint := parent_id;
 begin
-  if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
+  if exists (select from _stored_job(parent_id, clock) s where s.state <> 'cancelled')
+    or _linked_parent(ids[1]) is null
+  then
     return false;
   end if;
   update link l
   set outcome = null, error = null
-  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  -- For IS TRUE, see _restore_links.
+  where l.on_id = any (ids) and l.on_id > 0 and (l.job_id = parent_id) is true;
   if not found then
     return false;
   end if;
@@ -24245,7 +23930,10 @@ begin
     group by r.queue_id
   )
   select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
-    case when failing.jobs > 0
+    case when outage.jobs is not null
+      then format('%s or more jobs are failing and none has succeeded for %s or more, such as '
+        'job %s', outage.jobs, date_trunc('second', outage.duration), outage.example)
+      when failing.jobs > 0
       then format('%s or more jobs have failed %s or more times, such as job %s',
         failing.jobs, _failure_threshold(), failing.example)
       else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
@@ -24254,15 +23942,20 @@ begin
     format('Fix the cause, then promote the jobs. To count them by error, run: '
       'select * from %I.count_retrying_by_error(%L);',
       current_schema(), jsonb_build_object('queue', q.name))
-  from failing
-  cross join lateral (
-    select v.name from queue v
-    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
-  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
-  where case
+  from queue q
+  left join failing on failing.queue_id = q.id
+  left join lateral _outage(q, clock) outage on true
+  left join lateral (
+    select * from _recent_outcomes(q.id, minutes, clock) where failing.jobs is not null offset 0
+  ) recent on true
+  where q.current and not _is_paused(q.id, q.paused) and case
+    when outage.jobs is not null then true
     -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
     -- failures that workers have reported therefore count too.
-    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed = 0 then recent.retried >= 20 or failing.jobs >= 1
+      -- The successes beside a job that has just begun to fail may not have been reported yet.
+      and ((select min(e.failed_at) from job_error e where e.job_id = failing.example)
+        > (select * from _reported_until(q.name))) is not true
     when recent.completed < 100 then failing.jobs >= 3
     -- A busy queue usually has a few jobs that always fail.
     else failing.jobs >= 20
@@ -24513,12 +24206,18 @@ immutable
 return coalesce(j.headers -> 'task',
   case when has_letters and _is_dead_letter(j.payload) then j.payload #> '{headers,task}' end);
 
+create or replace function _group_position(j job)
+returns timestamptz
+language sql
+immutable
+return coalesce(j.resume_at, j.run_at);
+
 create or replace function _time_to_resume(j job, clock timestamptz)
 returns timestamptz
 language sql
 stable
 return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is not null
-  then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
+  then _own_run_at(j) else _group_position(j) end;
 
 create or replace function _tracked_task(name jsonb)
 returns text
@@ -24534,52 +24233,6 @@ returns text
 language sql
 stable
 return nullif(current_setting(_setting_name('node'), true), '');
-
-create or replace function _try_lock_in_order(
-  candidates tid[],
-  grouped tid[],
-  n integer,
-  clock timestamptz
-)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  locked tid[] := _try_lock_ready(candidates, n, clock);
-  candidate record;
-  blocked text[] := array[]::text[];
-  all_blocked boolean := false;
-begin
-  if locked = candidates[1:cardinality(locked)] then
-    return locked;
-  end if;
-  locked := '{}';
-  for candidate in
-    select u.ctid, j.group_key, j.id is null as has_changed
-    from unnest(candidates) u (ctid)
-    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
-  loop
-    if candidate.has_changed then
-      all_blocked := all_blocked or candidate.ctid = any (grouped);
-    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
-    then
-      continue;
-    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
-      blocked := blocked || candidate.group_key;
-    else
-      locked := locked || candidate.ctid;
-      exit when cardinality(locked) = n;
-    end if;
-  end loop;
-  return locked;
-end
-$$;
 
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean
@@ -24663,7 +24316,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  this_second bigint;
+  -- The second of Unix time in which this session found all deferred dependents locked.
+  tried_setting text;
+  this_second text;
   allowed integer;
 begin
   perform from passed_over p
@@ -24671,10 +24326,11 @@ begin
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
-  this_second := floor(date_part('epoch', _now()))::bigint;
+  tried_setting := _setting_name('unpark_tried') || '_' || queue_id::text;
+  this_second := floor(date_part('epoch', _now()))::bigint::text;
   perform _open_claim_budget();
   allowed := (_budget_left('dependents')).n;
-  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
+  if allowed = 0 or current_setting(tried_setting, true) = this_second then
     return false;
   end if;
   if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
@@ -24682,7 +24338,7 @@ begin
   then
     -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
     -- whose claims would otherwise repeat it without a pause.
-    perform _record_failed_unpark(queue_id, this_second);
+    perform set_config(tried_setting, this_second, false);
   end if;
   if (_budget_left('dependents')).n = allowed then
     return false;
@@ -25238,7 +24894,7 @@ begin
       -- A size within the previous share is exact. One more job shows that a group exceeds a share.
       select case when g.size <= share then g.size
         else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
-      from unnest(keys, sizes) with ordinality g (key, size, rank)
+      from unnest(keys collate "C", sizes) with ordinality g (key, size, rank)
       order by g.rank);
     share := next_share;
     large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
@@ -25250,7 +24906,7 @@ begin
   select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
     not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
   from (
-    select * from unnest(keys, sizes) with ordinality u (key, size, rank)
+    select * from unnest(keys collate "C", sizes) with ordinality u (key, size, rank)
     order by u.size desc, u.rank
     limit n
   ) g
@@ -25519,7 +25175,8 @@ set search_path from current
 as $$
 declare
   seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
-  longest constant double precision := _longest_retry_delay(seconds);
+  -- The retry_max_delay, in seconds, that _retry_settings would choose without other settings.
+  longest constant double precision := least(seconds / 8, 3600);
   chosen record;
 begin
   -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
@@ -25527,7 +25184,8 @@ begin
   if num_nonnulls(r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay,
       r.retry_max_delay, r.retry_jitter) > 0
     or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
-    or not _has_retry_formula(seconds)
+    -- Below 80 seconds, the first delay is shorter than a second.
+    or seconds < 80 or seconds <> ceil(seconds)
   then
     chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
       r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
@@ -25685,14 +25343,75 @@ begin
 end
 $$;
 
+create or replace function _masked_error(error text, by_address boolean, by_status boolean)
+returns text
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  -- A UUID, a hexadecimal word, a word with two runs of digits, or a number.
+  id constant text := '[[:xdigit:]]{8}(<question mark>:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|[[:<:]](<question mark>:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(<question mark>:[.,][0-9]+)*';
+  -- The text before a status code. A number before a plural, as in "returned 500 rows", is a count.
+  -- The match includes such a count, because a lookahead would double the cost of this function.
+  label constant text := '(<question mark>:[[:<:]](http|smtp)[a-z]*(<question mark>:/[0-9.]+)<question mark>|status|[[:<:]]code["''=]'
+    '|(status|error|exit|response|return)[ _]<question mark>code|[[:<:]]error(<question mark>: occurred)<question mark>[ =(]'
+    '|(api|client|response|server|status)(error|exception)'
+    '|[[:<:]](returned|responded|replied|(failed|responded) with) '
+    '(<question mark>:[0-9]+ [a-z]{3,}s[[:>:]])<question mark>)'
+    '[ :=#("''[]*';
+  message text collate "C" := _error_message(error);
+  folded constant text collate "C" := lower(message);
+begin
+  if by_address and strpos(message, '@') > 0 then
+    message := regexp_replace(message,
+      '(<question mark>:[[:alpha:]]+'')<question mark>[^][:space:]<>(){},;:="''/@[]+@(<question mark>:(<question mark>:[^[:space:][:punct:]]|-)+[.])+'
+        '[[:alpha:]]{2,}', chr(1), 'g');
+  end if;
+  -- A random id can lack digits, so only the text before it shows that it is one. Each test
+  -- spares most messages a replacement that costs much more.
+  if strpos(message, 'req_') > 0 then
+    message := regexp_replace(message, '[[:<:]]req_[[:alnum:]]{10,}', 'req_#', 'g');
+  end if;
+  if folded like any ('{%request%id%,%trace%id%,%correlation%id%,%host%id%,%x-%id%}') then
+    message := regexp_replace(message,
+      '((request|trace|correlation|host|[[:<:]]x-[a-z-]+)[ _-]<question mark>id[ :=("'']+)'
+        '[[:alnum:]+/=_:-]{9,}[[:alnum:]+/=_-]',
+      E'\\1#', 'gi');
+  end if;
+  -- After a weaker sign of an id, a word stays if it has the form of a name, such as UserProfile2.
+  if (strpos(folded, '_') > 0 or folded like any ('{%request %,%id%}'))
+    and message ~ '(_|[Rr]equest |[Ii][Dd][ :=]+)[[:alnum:]]{12}'
+  then
+    message := regexp_replace(message,
+      '([a-z]_|[[:<:]](<question mark>:[Rr]equest |[Ii][Dd][ :=]+))'
+        '(<question mark>!(<question mark>:[A-Z]+|[A-Z]{0,5}[a-z]{2,}(<question mark>:[A-Z][a-z]{2,}|Id)*)[0-9]*(_|[[:>:]]))'
+        '[[:alnum:]]{12,}',
+      E'\\1#', 'g');
+  end if;
+  -- A message has no newline, so that can mark the place of a code, and afterwards of <1 id>.
+  if by_status then
+    message := regexp_replace(message, label, E'\\&' || chr(10), 'gi');
+  end if;
+  if strpos(message, chr(10)) > 0 then
+    message := regexp_replace(message,
+      E'(\\n[0-9]{1,3}[[:>:]])|(\\n)[0-9]+(<question mark>:[.,][0-9]+)+|' || id, E'\\1\\2#', 'g');
+    message := regexp_replace(message, E'\\n([0-9]+)#|(\\n)#|\\n', E'\\1\\2', 'g');
+  else
+    message := regexp_replace(message, id, '#', 'g');
+  end if;
+  message := nullif(replace(rtrim(left(message, 200), E' \t\r'), chr(10), '<1 id>'), '');
+  return case when by_address then replace(message, chr(1), '<1 address>') else message end;
+end
+$$;
+
 create or replace function _error_group(error text)
 returns text
 language sql
 immutable
-return case when strpos(error collate "C", '@') = 0 then _error_pattern(error)
-  else replace(_error_pattern(regexp_replace(_error_message(error) collate "C",
-    '(<question mark>:[[:alpha:]]+'')<question mark>[^][:space:]<>(){},;:="''/@[]+@(<question mark>:(<question mark>:[^[:space:][:punct:]]|-)+[.])+'
-      '[[:alpha:]]{2,}', chr(1), 'g')), chr(1), '<1 address>') end;
+return _masked_error(error, by_address => true, by_status => true);
 
 create or replace function _failure_hook(job_id bigint, redrives integer)
 returns jsonb
@@ -25924,7 +25643,10 @@ begin
       then (v.whole).created_at end desc nulls last, (v.whole).created_at
     limit 1;
   end if;
-  select coalesce(jsonb_object_agg(e.key, e.value), '{}') into own
+  -- `applied` raises a retry_max_delay that is below the retry_delay.
+  select coalesce(jsonb_object_agg(e.key, case when e.key = 'retry_max_delay'
+    then coalesce(saved -> e.key, e.value) else e.value end), '{}')
+  into own
   from jsonb_each(applied) e
   where case e.key when 'keep_done' then letter -> 'options' <question mark> e.key
     else coalesce(saved -> 'own' <question mark> e.key, e.value not in ('null', inherited -> e.key)) end;
@@ -26024,14 +25746,19 @@ begin
   -- An empty queue has no delay.
   if run_at is not null or deferred then
     due := least(run_at, case when deferred then _now() end);
-    if coalesce(target.max_running, target.rate_limit) is not null then
+    if coalesce(target.max_running, target.rate_limit) is not null
+      or exists (select from _queue_limits(target.id))
+    then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if run_at <= _now() then
+    if due = 'infinity' then
+      -- A named limit is paused without end. As in a paused queue, the consumer is idle.
+      run_at := null;
+    elsif run_at <= _now() then
       outcome := 'blocked';
-      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+      run_at := case when delay_ms > 0 then due end;
     end if;
   end if;
 
@@ -26299,7 +26026,7 @@ begin
   saved := _letter_settings(letter, origin);
   wanted := _job_settings(origin, saved.own);
   return case when wanted <> saved.applied then jsonb_set(letter, '{restore_data}',
-    jsonb_strip_nulls(letter -> 'restore_data' || wanted || jsonb_build_object(
+    jsonb_strip_nulls(letter -> 'restore_data' || wanted || saved.own || jsonb_build_object(
       'own', array(select jsonb_object_keys(saved.own - 'keep_done'))))) end;
 exception when data_exception or sqlstate 'JQ001' then
   return null;
@@ -26367,7 +26094,7 @@ begin
   foreach parent in array parents loop
     items := items
       || _cleanup_item(parent.id, parent.lane_id, null, parent.group_key, parent.awaited);
-    parent.resume_at := coalesce(parent.resume_at, parent.run_at);
+    parent.resume_at := _group_position(parent);
     parent.run_at := _register_producer(parent.lane_id);
     parent.turn := _turn_unparked();
     parent.linked := true;
@@ -26569,12 +26296,18 @@ declare
 begin
   return query
   select 'warning', 'backlog behind group', format('queue "%s"', q.name),
-    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
-      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
-    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or pause the group with pause_group and then cancel its jobs. '
-      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
-  from queue q, _group_stall(q, clock) g
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"%s',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200),
+      coalesce(a.cause, ', whose group_limit is ' || nullif(l.slots, unlimited()))
+    ) collate "default",
+    case when exists (select from _outage(q, clock))
+      then 'The jobs that hold the slots are failing. Fix the cause, and the others will follow.'
+      else coalesce(a.hint, 'Check the job that holds the group''s slot. Raise the group''s limit '
+        'with set_group_limits, or pause the group with pause_group and then cancel its jobs.')
+    end || ' ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g, _group_limits(q, g.key, clock) l
+  -- The condition on g keeps the planner from computing the advice for every queue.
+  cross join lateral (select * from _backlog_advice(q.id, clock) where g.jobs > 0 offset 0) a
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
 
@@ -26670,67 +26403,6 @@ begin
   end if;
   growing := least(retries, floor(ln(cap / delay) / ln(factor)) + 1);
   return delay * (power(factor, growing) - 1) / (factor - 1) + (retries - growing) * cap;
-end
-$$;
-
-create or replace function _sweep_failure_hooks(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select h.ctid from failure_hook h
-    where h.sweep_at <= clock
-    order by h.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from failure_hook h
-  where h.ctid = any (due)
-    and not exists (select from _stored_job(h.job_id, clock) j where j.state <> 'acked' offset 0);
-  update failure_hook h set sweep_at = clock + interval '6 hours' where h.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-create or replace function _sweep_step_failures(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select f.ctid from step_failure f
-    where f.sweep_at <= clock
-    order by f.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from step_failure f
-  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
-  update step_failure f
-  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
-  where f.ctid = any (due);
-  return cardinality(due) = n;
 end
 $$;
 
@@ -27010,16 +26682,10 @@ begin
     return;
   end if;
   outcome := 'retry';
-  select _backoff(
-    attempts,
-    coalesce(held.retry_backoff, q.retry_backoff),
-    coalesce(held.retry_factor, q.retry_factor),
-    coalesce(held.retry_delay, q.retry_delay),
-    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
-    coalesce(held.retry_jitter, q.retry_jitter))
+  select _job_backoff(attempts, held.retry_backoff, held.retry_factor, held.retry_delay,
+    held.retry_max_delay, held.retry_jitter, q)
   into delay
-  from queue q
-  where q.version = held.settings;
+  from queue q where q.version = held.settings;
 end
 $$;
 
@@ -27045,6 +26711,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
 begin
   perform _check_not_null('job_id', get_step_failures.job_id);
   return query
@@ -27058,7 +26726,7 @@ begin
     f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
   from step_failure f
   where f.job_id = get_step_failures.job_id
-    and exists (select from _stored_job(get_step_failures.job_id, _now()))
+    and exists (select from _stored_job(get_step_failures.job_id, clock))
   order by f.failed_at, f.name;
 end
 $$;
@@ -27210,6 +26878,7 @@ begin
       ('group', greatest(
         (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
         (select max(h.duration) from _held_groups(q, clock) h))),
+      ('outage', (select o.duration from _outage(q, clock) o)),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (
@@ -27417,12 +27086,7 @@ begin
         or j.expires_at <= clock
         -- The job at the head has ended. A single consumer has nothing running when it claims.
         or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
+      from _due_in_lane(l.id, m.head, m.head_id, clock) j
       limit 1
     ) first_job on true
     where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
@@ -27498,16 +27162,18 @@ set search_path from current
 as $$
 declare
   before_all_queues constant bigint := 0::bigint;
+  last_visited constant bigint := visited[cardinality(visited)];
 begin
   if first_at_limit is not null then
     -- This queue comes last next time, so that it cannot use up the budget of every call.
-    perform _set_sweep_position(first_at_limit, work_left => true);
+    perform setval('sweep_cursor', -first_at_limit);
     return true;
   elsif ends_pass then
-    perform _set_sweep_position(before_all_queues, work_left => false);
+    perform setval('sweep_cursor', before_all_queues);
     return earlier_work_left;
   else
-    perform _set_sweep_position(visited[cardinality(visited)], earlier_work_left);
+    perform setval(
+      'sweep_cursor', case when earlier_work_left then -last_visited else last_visited end);
     return true;
   end if;
 end
@@ -27568,8 +27234,7 @@ begin
   if edited.tick_at <> before.tick_at then
     edited.due_at := edited.tick_at;
     edited.last_error := null;
-    perform _notify_of_jobs(q.id, can_start => edited.tick_at <= clock) from queue q
-    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+    perform _notify_of_tick(edited);
   end if;
 
   if edited.name <> before.name then
@@ -28014,18 +27679,6 @@ language sql
 volatile
 return set_config(_setting_name('declined_locks'), (_declined_locks() + 1)::text, true);
 
-create or replace function _sweep_locks_tried()
-returns integer
-language sql
-stable
-return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
-
-create or replace function _count_sweep_lock()
-returns text
-language sql
-volatile
-return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
-
 create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
 returns integer
 language plpgsql
@@ -28047,27 +27700,15 @@ begin
     select x.jobs
     from (
       select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id, bool_or(l.ordered) over () as ordered
-        from lane l
-        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
+      from _lane_heads(queue_id, clock) l
       cross join lateral (
-        select _payload_bytes(j.payload, j.headers) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-          and j.turn is null
-          and (j.expires_at is null or j.expires_at > clock)
-          and not lane.ordered
-        order by j.run_at, j.id
+        select j.bytes from _due_in_lane(l.id, l.head, l.head_id, clock) j
+        where j.ready and j.turn is null
         limit n
       ) ready
+      where not exists (
+        select from lane g
+        where g.id between _first_lane(queue_id) and _last_lane(queue_id) and g.ordered)
       window w as (rows unbounded preceding)
       limit n
     ) x
@@ -28116,51 +27757,6 @@ language sql
 immutable
 return 3;
 
-create or replace function _declaration_status(
-  list schedule_declaration,
-  out in_force boolean,
-  out replaced_at timestamptz
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  in_force := exists (
-    select from schedule_declaration d
-    where d.application = list.application and d.outline = list.outline and d.replaced_at is null);
-  select max(d.replaced_at) into replaced_at
-  from schedule_declaration d
-  where d.application = list.application and d.outline = list.outline
-    -- Payloads and headers may differ at each start of the same code, so they only distinguish
-    -- lists whose outline is in force.
-    and (d.digest = list.digest or not in_force);
-end
-$$;
-
-create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  changed constant boolean := _schedule_from_json(definition);
-begin
-  insert into schedule_owner
-  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
-  from schedule s where s.name = definition ->> 'name'
-  on conflict (schedule) do update
-  set (application, queues, digest, state, changed_at) = (
-    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
-  where schedule_owner is distinct from excluded;
-  -- schedule has deleted the previous row.
-  insert into declared_schedule (schedule, changed_at, declared_at)
-  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
-  return changed;
-end
-$$;
-
 create or replace function _dedup_window(dedup_mode text, dedup_for interval)
 returns interval
 language sql
@@ -28206,29 +27802,6 @@ returns double precision
 language sql
 immutable
 return ceil(ln(bound) / ln(2));
-
-create or replace function _exhaustion_errors(job_ids bigint[])
-returns text[]
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  errors text[] := _expiry_errors(job_ids);
-  crash_error text;
-begin
-  for i in 1..coalesce(cardinality(job_ids), 0) loop
-    crash_error := _max_crashes_error(job_ids[i]);
-    if crash_error is not null then
-      errors[i] := crash_error;
-      -- The job's own worker is gone, so only the caller can log this death.
-      raise warning 'dead-lettering job %', job_ids[i]
-        using errcode = '01JQ1', detail = crash_error;
-    end if;
-  end loop;
-  return errors;
-end
-$$;
 
 create or replace function _expire_in_batches(n integer, max_batches integer)
 returns bigint
@@ -28319,27 +27892,6 @@ language sql
 immutable
 return array(select o.name from _known_options() o where o.in_follow_up);
 
-create or replace function _forget_old_declarations(clock timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  cutoff constant timestamptz := clock - interval '30 days';
-begin
-  delete from schedule_declaration d where d.replaced_at < cutoff;
-  delete from schedule_owner o
-  where o.state = 'pruned' and o.changed_at < cutoff;
-end
-$$;
-
-create or replace function _group_limits_swept_until()
-returns timestamptz
-language sql
-stable
-return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
-
 create or replace function _has_initial_state(options jsonb)
 returns boolean
 language sql
@@ -28351,12 +27903,6 @@ returns boolean
 language sql
 stable
 return (current_setting(_setting_name('links'), true) <> '') is true;
-
-create or replace function _has_retry_formula(seconds double precision)
-returns boolean
-language sql
-immutable
-return seconds >= 80 and seconds = ceil(seconds);
 
 create or replace function _has_side_options(options jsonb)
 returns boolean
@@ -28404,12 +27950,6 @@ immutable
 return case when value #>> '{}' ~ '^0*[0-9]{1,19}$' then (value #>> '{}')::numeric::text::jsonb
   else value end;
 
-create or replace function _import_lines_read()
-returns bigint
-language sql
-stable
-return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
-
 create or replace function _input_index(job_id bigint, ids bigint[], indexes integer[])
 returns integer
 language sql
@@ -28442,7 +27982,6 @@ declare
   priority integer;
   lane bigint;
   clock timestamptz;
-  clocks timestamptz[];
   ids bigint[];
   first_due timestamptz;
 begin
@@ -28456,9 +27995,6 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
-  if cardinality(group_keys) > 100 then
-    clocks := _spread_clock(clock, cardinality(group_keys));
-  end if;
 
   with inserted as (
     insert into job (
@@ -28467,16 +28003,15 @@ begin
       retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
+      _run_time(u.clock, u.delay, u.run_at), u.clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(expires_in, target.expires_in),
+      _run_time(u.clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
       shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
       side_rows_flag, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats), unnest(clocks)
+        unnest(delays), unnest(run_ats), _batch_clock(clock)
     ) u (payload, headers, priority, group_key, delay, run_at, clock)
     where _is_valid_job(
       u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
@@ -28486,7 +28021,7 @@ begin
   if cardinality(ids) is distinct from cardinality(payloads) then
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
-  if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
+  if _is_due_soon(first_due, _now()) and not _no_idle_consumer(target.id) then
     perform _notify_of_jobs(target.id,
       can_start => first_due <= _now() and not _request_may_wait(shared),
       is_blocked => true = all (
@@ -28646,17 +28181,6 @@ language sql
 stable
 return current_setting('transaction_isolation') = 'read committed';
 
-create or replace function _is_same_application(
-  list schedule_declaration,
-  application text,
-  queues text[]
-)
-returns boolean
-language sql
-immutable
-return application = (list).application collate "C"
-  and coalesce(queues && (list).queues collate "C", true);
-
 create or replace function _is_superseded(job_id bigint)
 returns boolean
 language plpgsql
@@ -28668,7 +28192,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  return exists (select from done_job d where d.id = job_id) and exists (
+  -- A lookup in history reads every partition, so this omits those that it can.
+  return exists (
     with recursive lineage (id) as (
       select job_id
       union
@@ -28679,8 +28204,13 @@ begin
       ) l
     )
     select
-    from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
-    where d.restore_data <question mark> 'resubmitted');
+    from lineage a, lateral (
+      select x.restore_data from done_job x
+      where x.id = a.id and not exists (select from job j where j.id = a.id)
+      limit 1
+    ) d
+    where d.restore_data <question mark> 'resubmitted'
+  ) and exists (select from done_job d where d.id = job_id);
 end
 $$;
 
@@ -28750,9 +28280,13 @@ begin
     if replaced.attempt = 0 then
       kept.enqueued_at := replaced.enqueued_at;
     end if;
-    due := _debounce_run_at(
-      clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
-      case when same_lane then old_due end);
+    -- The job is due at the end of the quiet period or at that deadline, whichever is earlier.
+    due := least(
+      clock + _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait));
+    if (due > clock) is not true then
+      -- After the deadline, further calls must not keep moving a due job to the end of a backlog.
+      due := least(clock, case when same_lane then old_due end);
+    end if;
   elsif _keeps_position(replaced, r, clock) then
     -- The backoff belongs to the payload that has failed.
     due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;
@@ -28840,12 +28374,6 @@ begin
 end
 $$;
 
-create or replace function _longest_retry_delay(seconds double precision)
-returns double precision
-language sql
-immutable
-return least(seconds / 8, 3600);
-
 create or replace function _lowest_sufficient(
   needed double precision,
   backoff text,
@@ -28906,12 +28434,7 @@ begin
   -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
   select count(*) <= 1 + _max_drained_lanes() and not bool_or(
     (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-      select from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-        and j.run_at <= to_timestamp(clock)
-      offset 0))
+      select from _due_in_lane(l.id, m.tail, m.tail_id, to_timestamp(clock))))
   into lanes_idle
   from lane l
   left join _watermark(l.id) m on m.head <= to_timestamp(clock)
@@ -28945,25 +28468,11 @@ begin
 end
 $$;
 
-create or replace function _maintenance_failed_at(queue_id bigint)
-returns timestamptz
-language sql
-stable
-return to_timestamp(
-  nullif(current_setting(_setting_name('failed_' || queue_id::text), true), '')::double precision);
-
 create or replace function _maintenance_interval()
 returns double precision
 language sql
 immutable
 return 0.05;
-
-create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
-returns boolean
-language sql
-stable
-return width_bucket(
-  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
 
 create or replace function _maintenance_is_unfinished(queue_id bigint)
 returns boolean
@@ -29043,73 +28552,11 @@ begin
 end
 $$;
 
-create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
-returns schedule_declaration
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
-  sorted_queues constant text[] := array(select q from unnest(queues) q order by q collate "C");
-  list schedule_declaration;
-begin
-  if not coalesce(octet_length(application) between 1 and 200, false) then
-    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
-  end if;
-  if schedules is null or cardinality(queues) = 0 then
-    raise exception 'schedules must not be null, and queues must not be empty'
-      using errcode = '22023';
-  end if;
-  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
-    raise exception 'each schedule must be an object with a name of its own'
-      using errcode = '22023';
-  end if;
-
-  list.application := application;
-  list.queues := queues;
-  list.schedules := names;
-  list.digest := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d), sorted_queues));
-  list.outline := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
-    sorted_queues));
-  return list;
-end
-$$;
-
 create or replace function _next_token(token bigint, epoch bigint)
 returns bigint
 language sql
 immutable
 return greatest(token, epoch << 32) + 1;
-
-create or replace function _prune_schedule(schedule_name text, clock timestamptz)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  pruned schedule;
-begin
-  delete from declared_schedule d where d.schedule = schedule_name collate "C";
-  delete from schedule s using schedule_owner o
-  where s.name = schedule_name collate "C" and o.schedule = s.name
-    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
-    and o.changed_at = s.changed_at
-  returning s.* into pruned;
-  if not found then
-    return false;
-  end if;
-  -- A paused schedule is still paused if it is created again.
-  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
-  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
-  delete from schedule_option o where o.schedule = pruned.name;
-  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
-  return true;
-end
-$$;
 
 create or replace function _recent_outcomes(
   queue_id bigint,
@@ -29153,19 +28600,15 @@ begin
   insert into crash_count (job_id, token, crashed_at, attempt, crashes)
   select j.id, j.token, _now(), j.attempt, 1 + coalesce((
     select c.crashes from crash_count c
-    where c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)), 0)
+    where c.job_id = j.id and exists (
+      select from job x where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      offset 0)), 0)
   from job j
   where j.id = any (job_ids)
   -- An import can bring a job back with an earlier token.
   on conflict do nothing;
 end
 $$;
-
-create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
 
 create or replace function _record_failover_check(wal_timeline bigint)
 returns text
@@ -29195,20 +28638,6 @@ begin
   set letter_id = excluded.letter_id, follow_up_id = excluded.follow_up_id, queue = excluded.queue;
 end
 $$;
-
-create or replace function _record_group_limit_sweep(until timestamptz)
-returns text
-language sql
-volatile
-return set_config(
-  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
-
-create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
-returns text
-language sql
-volatile
-return set_config(
-  _setting_name('failed_' || queue_id::text), extract(epoch from clock)::text, false);
 
 create or replace function _record_side_row_sweep(clock timestamptz)
 returns text
@@ -29271,17 +28700,19 @@ begin
   end if;
 
   for claimed in
-    select j.id, j.token, j.group_key, s.max_held, s.since
+    select j.id, j.token, j.group_key, s.max_held, s.since,
+      j.group_key is not null
+        and not (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) as in_sequence
     from job j
     left join lateral (
       select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
     ) s on true
     where j.id = any (job_ids)
     order by case when j.group_key is null then j.lane_id end desc,
-      coalesce(j.resume_at, j.run_at), j.id
+      _group_position(j), j.id
   loop
-    -- The later jobs of a group are released with its suspect, which preserves their order.
-    in_group := case when claimed.group_key is not null
+    -- The later jobs of a sequence are released with its suspect, which preserves their order.
+    in_group := case when claimed.in_sequence
       then array_position(groups, claimed.group_key) end;
     continue when in_group is null and claimed.max_held is null;
     if in_group is null and held < least(max_held, claimed.max_held) then
@@ -29426,83 +28857,6 @@ language sql
 immutable
 return coalesce(dedup_mode, 'ignore') <> 'ignore';
 
-create or replace function _requeue_swept_jobs(
-  lane_id bigint,
-  retryable bigint[],
-  late bigint[],
-  failed bigint[],
-  errors text[]
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  -- Any other error than _expiry_error means that the attempt reached max_run_time.
-  overdue constant bigint[] := array(
-    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
-  unrenewed constant bigint[] := array(
-    select unnest(retryable) except select unnest(overdue || refunded));
-  crashed bigint[];
-  stopped bigint[];
-begin
-  if retryable is not null then
-    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
-    -- begun to stop, or has reported an outage.
-    stopped := array(
-      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
-    crashed := array(select unnest(unrenewed) except select unnest(stopped));
-    perform _record_suspects(crashed);
-    perform _record_crashes(crashed);
-    perform _record_stopped_attempts(stopped);
-    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
-  end if;
-
-  -- The clock is read after this call, so that no watermark has passed the new run_at.
-  perform _register_producer(lane_id);
-  update job j
-  -- An overdue job gets its backoff, as after any failure. The others are due at once.
-  set run_at = _now() + case when j.id = any (overdue) then (
-      select _backoff(
-        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
-        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-        coalesce(j.retry_jitter, q.retry_jitter))
-      from queue q where q.version = j.settings) else '0' end,
-    attempt = j.attempt - (j.id = any (refunded))::integer,
-    lease_until = null,
-    worker = null,
-    turn = case
-      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
-      when j.turn is null then case
-        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
-        then _turn_queued() end
-      -- A job keeps its group's slot between attempts.
-      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
-      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
-      else _turn_unparked() end,
-    children = case
-      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
-      else j.children end,
-    -- A job keeps its position if it has a group or becomes unparked.
-    resume_at = case when j.group_key is not null
-        or j.turn <> _turn_holds_slot() and j.lease_until is null
-      then coalesce(j.resume_at, j.run_at) end,
-    -- Jobs of its group may be parked behind it.
-    awaited = j.awaited or j.turn is not null,
-    -- width_bucket finds the id in the sorted array by binary search.
-    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
-      else errors[width_bucket(j.id, failed)] end
-  where j.id = any (retryable || late);
-end
-$$;
-
 create or replace function _resolve_request(target queue, r job_request)
 returns job_request
 language plpgsql
@@ -29564,6 +28918,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
+  failure_setting constant text := _setting_name('failed_' || queue_id::text);
+  failed_at constant timestamptz :=
+    to_timestamp(nullif(current_setting(failure_setting, true), '')::double precision);
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -29577,7 +28934,7 @@ begin
   -- test point: maintenance isolation check
   if not _is_read_committed()
     -- A lasting failure must not delay every claim.
-    or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
+    or failed_at between clock - interval '1 second' and clock
   then
     return 'finished';
   end if;
@@ -29643,78 +29000,12 @@ begin
   end if;
 
   if failure is not null then
-    perform _record_maintenance_failure(queue_id, clock);
+    perform set_config(failure_setting, extract(epoch from clock)::text, false);
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
   return case
     when is_sweep_locked then 'sweep locked' when unfinished then 'unfinished' else 'finished' end;
-end
-$$;
-
-create or replace function _schedule_retries(
-  ids bigint[],
-  indexes integer[],
-  tokens bigint[],
-  errors text[],
-  delays interval[],
-  clock timestamptz
-)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
-  stamp constant timestamptz := _register_job_lanes(ids);
-  retried bigint[];
-  ambiguous bigint[];
-begin
-  with updated as (
-    update job j
-    set run_at = stamp + coalesce(
-        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
-        _backoff(
-          j.attempt,
-          coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor),
-          coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))),
-      lease_until = null,
-      -- A job in a group keeps its position and its slot.
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case
-        when j.turn is not null then _turn_holds_slot()
-        -- A parent that a wait woke early has children = 0. If its children have ended since, the
-        -- next claim must evaluate it again, so that its handler learns of them.
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null,
-      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
-    from queue q
-    where q.version = j.settings
-      and j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    returning j.id, j.last_error
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
-  into retried, ambiguous
-  from updated u;
-
-  -- These jobs have the error text of an expired lease, but must not count as crashed.
-  if ambiguous is not null then
-    perform _record_reported_failures(ambiguous);
-  end if;
-  return retried;
 end
 $$;
 
@@ -29747,13 +29038,16 @@ create or replace function _select_queues_to_sweep(
 language plpgsql
 stable
 set search_path from current
+set jit = off
 as $$
 declare
   max_queues constant integer :=
     greatest(n, case when _budget_is_per_queue(n) then 10000 else 100 end);
-  start constant record := _sweep_position();
+  start record;
   covers_all boolean;
 begin
+  select abs(c.last_value) as after_id, c.last_value < 0 as work_left into start
+  from sweep_cursor c;
   -- One more id shows whether the call leaves out a queue.
   ids := _next_queues(start.after_id, max_queues + 1::bigint);
   covers_all := cardinality(ids) <= max_queues;
@@ -29776,12 +29070,6 @@ returns text
 language sql
 volatile
 return set_config(_setting_name('links'), array_to_string(ids, ','), true);
-
-create or replace function _set_import_lines_read(n bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('import'), n::text, true);
 
 create or replace function _set_initial_state(job_ids bigint[], options jsonb)
 returns void
@@ -29826,18 +29114,6 @@ returns text
 language sql
 volatile
 return set_config(_setting_name('held'), coalesce(threshold::text, ''), true);
-
-create or replace function _set_sweep_position(after_id bigint, work_left boolean)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  -- A sequence holds only one number, so its sign stores work_left.
-  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
-end
-$$;
 
 create or replace function _set_tree_node(place text)
 returns text
@@ -30160,48 +29436,6 @@ begin
 end
 $$;
 
-create or replace function _sweep_follow_ups(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select f.ctid from follow_up f
-    where f.sweep_at <= clock
-    order by f.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from follow_up f
-  where f.ctid = any (due)
-    and not exists (select from _stored_job(f.job_id, clock) offset 0)
-    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
-  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-create or replace function _sweep_position(out after_id bigint, out work_left boolean)
-language plpgsql
-stable
-set search_path from current
-set jit = off
-as $$
-begin
-  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
-end
-$$;
-
 create or replace function _sweep_queues(
   ids bigint[],
   n integer,
@@ -30444,13 +29678,6 @@ begin
 end
 $$;
 
-create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
-returns boolean
-language sql
-volatile
-return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
-  is not distinct from unix_second::text;
-
 create or replace function _warn_of_dead_letters(queue_id bigint)
 returns void
 language plpgsql
@@ -30523,8 +29750,12 @@ declare
       )
       select w.id
       from (select x.id from waiting x limit 100) w,
-        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
-      where d.restore_data <question mark> 'resubmitted'
+        lateral (
+          select x.restore_data from done_job x
+          where x.id = w.id and not exists (select from job j where j.id = w.id)
+          offset 0
+        ) d
+      where d.restore_data <question mark>& '{resubmitted,cause}'
       limit 1
     ) superseded
     limit 10);
@@ -30998,23 +30229,39 @@ as $$
 begin
   return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
+    '_admit_candidates(bigint,text[],tid[],integer,timestamp with time zone,timestamp with time zone)',
     '_advice_lock_key(text,bigint)',
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
+    '_apply_definition(declared_schedule,schedule_definition)',
     '_await_predecessor(bigint,bigint)',
+    '_backlog_advice(bigint,timestamp with time zone)',
+    '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_begin_move()',
+    '_caller_has(text)',
     '_cancel_if_queued(bigint)',
+    '_cancel_older_holder(done_job)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
+    '_cancelled_with(bigint[])',
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
+    '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
+    '_check_costs(bigint,jsonb[],boolean)',
+    '_check_limit_record(jsonb)',
     '_check_period(text,interval)',
+    '_check_restored_job(bigint)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
+    '_checked_definition(jsonb)',
+    '_checked_schedule(schedule,jsonb)',
+    '_child_obstacle(bigint)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
+    '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
     '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
     '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
@@ -31023,33 +30270,52 @@ begin
     '_cost_of_review()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
+    '_dead_letter_exhausted(bigint[])',
     '_death_findings()',
     '_declaration_items(schedule_declaration,jsonb[],boolean)',
+    '_declare_definition(jsonb,text,text[])',
     '_defer_reviews(bigint[])',
     '_delete_dormant_schedules(text[])',
     '_delete_expired_history(regclass,date,integer)',
+    '_delete_schedule(text)',
     '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
+    '_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)',
     '_early_objects()',
+    '_end_leases(bigint[],interval[],text[],bigint[],boolean)',
     '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_enqueue_request(text,job_request)',
     '_evaluate_dependencies(bigint[],bigint)',
     '_evaluate_next_in_groups(queue,text[],bigint)',
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
+    '_expire_dormant_schedules(integer)',
     '_expired_lease_hint()',
+    '_explain_named_limits(bigint,bigint,timestamp with time zone)',
     '_exported_schedules(bigint[])',
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
+    '_first_parked(bigint,text,bigint,timestamp with time zone)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
+    '_forget_counted_starts(bigint,boolean)',
+    '_free_tenant_slots(bigint[])',
+    '_frequent_attempts()',
+    '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_group_position(job)',
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_rate(text)',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
+    '_holders_in_group(bigint,text,timestamp with time zone)',
+    '_holding_limits(queue,timestamp with time zone)',
+    '_idle_capacity(jsonb,text[])',
+    '_import_limits()',
     '_import_pause_note()',
     '_import_schedule_records()',
     '_index_history(regclass)',
@@ -31057,63 +30323,106 @@ begin
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_frequent(schedule,timestamp with time zone)',
     '_is_key_held(bigint,text)',
+    '_is_live_declarer(text,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
+    '_is_of_service(declared_schedule,text,text,text[])',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
+    '_is_same_service(text,text[],text,text[])',
+    '_is_tenant(bigint,text)',
+    '_is_valid_place(limit_place,timestamp with time zone)',
     '_is_worker_label(text)',
+    '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
+    '_job_cost(jsonb,text)',
     '_job_writes()',
     '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
+    '_lane_heads(bigint,timestamp with time zone)',
+    '_last_attempt_error(bigint)',
+    '_last_excess_start(timestamp with time zone[],bigint[],bigint)',
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
+    '_lease_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint,text[])',
+    '_limit_findings()',
+    '_limit_state(text,timestamp with time zone)',
+    '_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)',
+    '_limits_of_queues(bigint[])',
     '_link_dependencies(bigint[],bigint[])',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_named_predecessor(bigint,bigint)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_maintain_if_due(bigint)',
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
+    '_masked_error(text,boolean,boolean)',
+    '_max_cost()',
     '_max_maintenance_pause()',
     '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
     '_member_jobs(bigint[])',
+    '_merge_candidates(bigint[],tid[])',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
+    '_named_limit_lock_key(text)',
     '_new_write_limit()',
+    '_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
+    '_notify_of_tick(schedule)',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_outage(queue,timestamp with time zone)',
+    '_own_place(bigint,text[],timestamp with time zone)',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_parked_groups(queue,integer,timestamp with time zone)',
     '_pass_to_predecessor(loose_end,bigint,boolean)',
+    '_pass_wait_deadline(bigint,text)',
     '_pause_sweeps(bigint,interval)',
+    '_place_timeout()',
+    '_places_ahead(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
     '_postpone(bigint[],bigint[],text[])',
+    '_postponed_side_rows(bigint[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
+    '_prune_parked_ranks(bigint,text,bigint)',
+    '_prune_unlisted(text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
+    '_queue_limits(bigint)',
+    '_queues_of_limits(text[])',
+    '_queues_of_service(declared_schedule)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
+    '_rate_limited_until(queue,throttle)',
     '_ready_jobs_go_first(bigint)',
     '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)',
     '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
+    '_record_parked_ranks(bigint[])',
+    '_recover_leases(bigint[],bigint[],text[],bigint[])',
     '_recovery_cursor_id(bigint)',
+    '_relation_classes()',
     '_release_advice_lock()',
+    '_release_ticks(text)',
+    '_reported_until(text)',
+    '_requeue_late_jobs(bigint,bigint[])',
+    '_require_limits(text[])',
     '_reserve_writes(integer)',
+    '_resolve_schedule(text)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -31135,27 +30444,40 @@ begin
     '_scale_sample(bigint,bigint,bigint)',
     '_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)',
     '_scan_in_turn(queue,integer,boolean,boolean,bigint)',
+    '_schedule_conflicts(timestamp with time zone)',
+    '_schedule_declarers(text,timestamp with time zone)',
+    '_schedule_state_columns()',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
+    '_set_declarer(declared_schedule,text,text[],text)',
     '_set_write_limit(bigint)',
     '_settle_crashes(bigint[],bigint[],text[],interval[])',
+    '_settle_failures(bigint[],bigint[],text[],interval[],boolean)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_store_definition(jsonb,text,text[],timestamp with time zone)',
+    '_store_schedule(schedule,jsonb,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
+    '_sweep_side_table(regclass,integer,interval,text[],name)',
     '_sweep_stopped_attempts(integer)',
     '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
     '_try_history_lock()',
+    '_unclaim(bigint[],bigint[])',
     '_undo_crash(crash_count)',
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
+    '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
+    '_warn_of_missing_limits(bigint[])',
+    '_warn_of_suspended_jobs(bigint[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
+    '_with_parent_mark()',
     '_with_postponed_side_rows(bigint[])',
     '_without_ids(bigint[],bigint[])',
     '_without_key(jsonb,text)',
@@ -31163,21 +30485,40 @@ begin
     '_writes_left()',
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
+    'alter_group_limits(text,text,integer,integer,interval,text[])',
+    'apply_task_options(bigint[],bigint[],jsonb)',
+    'backlog_limits()',
     'begin_action(text)',
+    'count_children(bigint[])',
+    'create_limit(text,bigint,interval)',
+    'drop_limit(text)',
     'end_action(text,text)',
+    'get_queue_limits(text[])',
+    'list_limits()',
+    'pause_limit(text,interval)',
+    'pause_limits(text[],interval)',
     'preview_cancel(bigint[])',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
+    'set_limit(text,bigint,interval)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'declared_schedule',
     'discarded_job',
     'dormant_schedules',
     'imported_job',
+    'limit_pause',
+    'limit_place',
+    'limit_usage',
+    'named_limit',
+    'named_limits',
     'operator_action',
+    'parked_rank',
+    'schedule_definition',
     'schedule_report',
-    'stopped_attempt']);
+    'stopped_attempt',
+    'task_options_from']);
 end
 $$;
 
@@ -31395,7 +30736,9 @@ begin
     from job j
     cross join lateral (
       select * from crash_count i
-      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      where i.job_id = j.id and exists (
+        select from job x where x.id = i.job_id and _crash_count_applies(x, i.token, i.attempt)
+        offset 0)
       offset 0
     ) c
     where j.id = any (job_ids)
@@ -31466,7 +30809,7 @@ begin
       limit n - total
       for update skip locked);
     if late <> '{}' then
-      perform _requeue_swept_jobs(lane.id, null, late, null, null);
+      perform _requeue_late_jobs(lane.id, late);
       total := total + cardinality(late);
     end if;
     -- At the limit, the rows stay for the next call.
@@ -31584,37 +30927,6 @@ language sql
 stable
 return floor(_next_maintenance_at(queue_id)) = _sweep_second(unix_time);
 
-create or replace function _sweep_retry_states(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select s.ctid from retry_state s
-    where s.sweep_at <= clock
-    order by s.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from retry_state s
-  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
-  update retry_state s
-  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
-  where s.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
 create or replace function _sweep_stopping_leases(n integer)
 returns boolean
 language plpgsql
@@ -31696,13 +31008,15 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
 begin
   perform _check_not_null('job_id', get_retry_state.job_id);
   return query
   select s.retries, s.failures, s.state
   from retry_state s
   where s.job_id = get_retry_state.job_id
-    and exists (select from _stored_job(get_retry_state.job_id, _now()));
+    and exists (select from _stored_job(get_retry_state.job_id, clock));
 end
 $$;
 
@@ -33522,7 +32836,8 @@ create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
 returns boolean
 language sql
 volatile
-return _maintenance_is_due(queue_id, _now())
+return width_bucket(
+    _next_maintenance_at(queue_id) - date_part('epoch', _now()), 0, _maintenance_interval(), 1) <> 1
   and not (defers and _sweep_is_done(queue_id, date_part('epoch', _now())));
 
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
@@ -33639,14 +32954,8 @@ begin
     from lane l
     left join _watermark(l.id) m on m.head <= clock
     left join lateral (
-      select j.id
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select j.id from _due_in_lane(l.id, m.head, m.head_id, clock) j
+      where j.lease_until is null
       limit 2
     ) due on true
     where l.id between _first_lane(target.id) and _last_lane(target.id)
@@ -33677,8 +32986,11 @@ language sql
 stable
 as $$
   select coalesce(
+    -- A job that leaves dead_job appears in discarded_job, which resumes the checks.
+    (select timestamptz 'infinity' from dead_job d where d.id = _next_side_row_check.job_id),
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
-    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
+    -- restored. A discard misses an external id that a concurrent producer gives the job through
+    -- its dedup key, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),
@@ -33706,8 +33018,8 @@ set search_path from current
 as $$
 begin
   insert into discarded_job (job_id)
-  select unnest(_with_postponed_side_rows(ids))
-  on conflict do nothing;
+  select distinct s.job_id from _postponed_side_rows(ids) s
+  on conflict (job_id) do update set job_id = excluded.job_id where false;
 end
 $$;
 
@@ -33778,21 +33090,13 @@ as $$
 begin
   return exists (
     select
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
+    from _lane_heads(queue_id, clock) l
     cross join lateral (
-      select j.expires_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select j.expires_at from _due_in_lane(l.id, l.head, l.head_id, clock) j
+      where j.lease_until is null
       limit 1
     ) first_job
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and first_job.expires_at <= clock);
+    where first_job.expires_at <= clock);
 end
 $$;
 
@@ -33807,58 +33111,31 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
   ids constant bigint[] := array(
     select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
-  gone bigint[];
-  skipped bigint[];
+  side record;
+  locked tid[];
+  skipped bigint[] := '{}'::bigint[];
 begin
   if cardinality(ids) = 0 then
     return false;
   end if;
-  -- An import can bring a job back with the same id.
-  gone := array(
-    select x.id from unnest(ids) x (id)
-    where not exists (select from _stored_job(x.id, clock) offset 0));
-  perform _delete_side_rows(gone);
-  -- _sweep_external_ids decides whether an id is free.
-  update job_external_id e
-  set sweep_at = '-infinity'
-  where e.ctid = any (array(
-    select x.ctid from job_external_id x
-    where x.job_id = any (gone) and x.number = 1
-    for update skip locked));
-
-  skipped := _with_postponed_side_rows(gone);
+  for side in
+    select s.side_table, array_agg(s.address) as addresses, array_agg(s.job_id) as job_ids
+    from _postponed_side_rows(ids) s
+    group by s.side_table
+  loop
+    execute format('select array(select ctid from %s where ctid = any ($1) for update skip locked)',
+      side.side_table)
+    into locked using side.addresses;
+    execute format('update %s set sweep_at = ''-infinity'' where ctid = any ($1)', side.side_table)
+    using locked;
+    skipped := skipped || array(
+      select u.id from unnest(side.addresses, side.job_ids) u (address, id)
+      where u.address not in (select unnest(locked)));
+  end loop;
   delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
   return found and cardinality(ids) = n;
-end
-$$;
-
-create or replace function _with_postponed_side_rows(ids bigint[])
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return array(
-    select s.job_id from attempt_start s where s.job_id = any (ids)
-    union
-    select e.job_id from job_error e where e.job_id = any (ids)
-    union
-    select s.job_id from job_step s where s.job_id = any (ids)
-    union
-    select f.job_id from step_failure f where f.job_id = any (ids)
-    union
-    select s.job_id from retry_state s where s.job_id = any (ids)
-    union
-    -- _sweep_discarded_jobs sets the time to -infinity.
-    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
 end
 $$;
 
@@ -33924,21 +33201,15 @@ begin
     order by x.dead_at desc
     limit 100
   ) j
-  where q.current and j.reason = 'max attempts exceeded'
-    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+  where q.current and j.reason in ('max attempts exceeded', 'max crashes reached')
+    -- Only its error shows that a dead job's lease expired. _expiry_errors and _fatal_crash_error
+    -- write these errors.
+    and (j.error = _expiry_error() or starts_with(j.error, 'max_crashes reached: '))
+    and j.attempt >= _crashes_until_isolated()
   group by q.name
   order by q.name;
 end
 $$;
-
-create or replace function _ended_by_lease(error text)
-returns text
-language sql
-immutable
-return case
-  when error = _expiry_error() or starts_with(error, 'max_crashes reached: ') then 'expiry'
-  when starts_with(error, 'max_run_time of ') then 'max_run_time'
-end;
 
 create or replace function _expired_lease_hint()
 returns text
@@ -33998,6 +33269,7 @@ returns bigint
 language sql
 volatile
 return pg_stat_get_xact_tuples_updated('job'::regclass)
+  + pg_stat_get_xact_tuples_inserted('parked_rank'::regclass)
   + _cost_of_ending() * pg_stat_get_xact_tuples_deleted('job'::regclass);
 
 create or replace function _lock_and_cancel_batch(
@@ -34444,6 +33716,7 @@ as $$
 declare
   has_pause boolean;
   must_read_lanes boolean;
+  may_proceed boolean;
 begin
   -- 1. Read the queue.
   loop
@@ -34474,28 +33747,27 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
-    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
-    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
-      if not _maintain_for_claim(id) then
-        -- The watermark is within a long run of expired jobs, all of which this claim would read.
-        return;
-      end if;
-      -- Maintenance may have added jobs, such as the queue's first one with a group.
-      must_read_lanes := true;
+  may_proceed := case when n > 0 then _maintain_if_due(id) end;
+  if may_proceed is not null then
+    if not may_proceed then
+      -- The watermark is within a long run of jobs past expires_at, which this claim would read.
+      return;
     end if;
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    must_read_lanes := true;
   end if;
 
-  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  -- 4. Prepare for groups, dependencies, max_run_time and named limits. A plain queue has none.
   if must_read_lanes then
     write_limit := coalesce(write_limit, _new_write_limit());
     select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
     from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
-    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    -- One flag of the lane covers jobs that wait for others, max_run_time and named limits.
     if has_side_rows then
       -- Even a call that claims nothing applies on_dead to the first jobs.
       perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
       max_run_time := _queue_run_limit(id);
+      has_limits := has_limits or exists (select from _queue_limits(id));
     end if;
   end if;
 
@@ -34728,31 +34000,6 @@ begin
 end
 $$;
 
-create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  other constant text := (
-    select o.application
-    from schedule_owner o
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
-      and o.queues is null and o.application <> list.application
-      and o.digest <> _json_digest(definition)
-      and not exists (select from dormant_schedules d where d.name = s.name));
-begin
-  if other is not null then
-    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
-      using errcode = 'JQ004',
-        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
-          '--force-schedules, or call declare_schedules with force.', list.application);
-  end if;
-end
-$$;
-
 create or replace function _check_schedule_record(fields jsonb)
 returns void
 language plpgsql
@@ -34879,7 +34126,6 @@ declare
   within record;
   several boolean := target.group_limit > 1;
   shares integer[];
-  grouped tid[];
   ungrouped bigint[];
   tail timestamptz;
 begin
@@ -34891,9 +34137,7 @@ begin
       target, case when together then 1 else n end, linked, limited, write_limit);
     free := '{}';
     candidates := front.candidates;
-    grouped := candidates;
     states := front.states;
-    several := several or limited;
     jobs_may_remain := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
@@ -34929,30 +34173,23 @@ begin
     else
       candidates := _first_in_groups(target, front.groups, tail, clock);
     end if;
-    if round > 2 or several then
+    if round > 2 or several and cardinality(free) + cardinality(candidates) > 1 then
       -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
+      candidates := _merge_candidates(free, candidates);
       ungrouped := free;
       free := '{}';
     end if;
   end if;
-  -- 2. If a group can have several candidates, none may overtake one that is locked.
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  -- 3. For claim_group, replace the candidates with one batch.
+  -- 2. For claim_group, replace the candidates with one batch.
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
   end if;
-  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- 3. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
   -- claims do not count.
   if n > 1 and max_bytes is not null then
     if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
+      candidates := _merge_candidates(free, candidates);
       free := '{}';
     end if;
     candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
@@ -35021,7 +34258,12 @@ set jit = off
 as $$
 declare
   reserved_locks constant integer := 400;
+  -- A claim under named limits counts as this many locks. That keeps a call with many such queues
+  -- short, since it holds the limits, and its jobs start only when it returns.
+  named_limit_weight constant integer := 25;
   target constant queue := _find_queue(queue);
+  limits constant text[] := (select * from _queue_limits(target.id));
+  clock constant timestamptz := _now();
   state throttle;
 begin
   if target.paused then
@@ -35029,34 +34271,61 @@ begin
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
   -- A call that claims from many queues reserves most of its locks for those that can start a job.
-  if _locks_left() < reserved_locks then
+  if _locks_left() < reserved_locks and limits is null then
     if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
       return;
     end if;
   end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
-  if n < 1 or state.queue_id is null then
+
+  -- 1. Apply the queue's own limits. One claim per queue proceeds at a time, and the state is null
+  -- if another holds the limit lock.
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    perform _spend_locks(1);
+    state := _lock_limit_usage(target);
+    n := least(
+      n,
+      target.max_running - cardinality(state.job_ids),
+      target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+    if n < 1 or state.queue_id is null then
+      return;
+    end if;
+  end if;
+
+  -- 2. Lock the named limits. A claim never waits for these locks, so it cannot deadlock.
+  if limits is not null then
+    -- The consumers of an empty queue must not make the claims of other queues fail.
+    -- _first_due_at would miss a job whose group has several slots, behind one that is not due.
+    if not exists (
+      select from _lane_heads(target.id, clock) l
+      cross join _due_in_lane(l.id, l.head, l.head_id, clock) j
+      where j.lease_until is null)
+    then
+      return;
+    end if;
+    perform _spend_locks(named_limit_weight);
+    for i in 1..cardinality(limits) loop
+      -- test point: named limit lock
+      if not pg_try_advisory_xact_lock(_named_limit_lock_key(limits[i])) then
+        return;
+      end if;
+    end loop;
+  end if;
+
+  -- 3. Lease the jobs, and count them toward the queue's own limits.
+  if state.queue_id is null then
+    return query select * from _lease_in_rounds(queue, worker, n, visibility_timeout, max_bytes,
+      together, popping, has_side_rows, write_limit, limits);
     return;
   end if;
   return query
   with claimed as materialized (
-    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
-      popping, has_side_rows, write_limit)
+    select * from _lease_in_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit, limits)
   ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted, counted_for)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
-      -- count for one interval from the end of that hundredth.
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
+      state.counted_until || (max(c.observed_at) + target.rate_interval),
+      state.counted || count(*)::integer, target.rate_interval
     from claimed c
     having count(*) > 0
   ), superseded as (
@@ -35179,42 +34448,6 @@ begin
 end
 $$;
 
-create or replace function _declaration_items(
-  list schedule_declaration,
-  definitions jsonb[],
-  name_is_shared boolean
-)
-returns table (
-  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
-  awaits_dormancy boolean
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query
-  select n.name, n.definition, o.digest, s.name is not null,
-    s.changed_at <> o.changed_at and o.state <> 'pruned',
-    t.queues is not null and t.dormant_since is null
-  from (
-    select (d ->> 'name') collate "C", d from unnest(definitions) d
-    union all
-    select o.schedule, null
-    from schedule_owner o
-    -- A schedule that a direct call has changed no longer belongs to the application.
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where _is_same_application(list, o.application, o.queues)
-      and not name_is_shared
-      and o.state <> 'pruned'
-      and o.schedule <> all (list.schedules)
-  ) n (name, definition)
-  left join schedule_owner o on o.schedule = n.name
-  left join declared_schedule t on t.schedule = n.name
-  left join schedule s on s.name = n.name;
-end
-$$;
-
 create or replace function _defer_reviews(ids bigint[])
 returns void
 language plpgsql
@@ -35239,29 +34472,6 @@ begin
   )
   select array_agg(distinct d.queue_id) into queue_ids from deferred d;
   perform _notify_if_idle(q.id) from unnest(queue_ids) q (id);
-end
-$$;
-
-create or replace function _delete_dormant_schedules(names text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  dormant text;
-begin
-  for dormant in
-    select d.schedule
-    from declared_schedule d
-    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-    where d.schedule = any (names collate "C") and d.dormant_since is not null
-    for update skip locked
-  loop
-    perform _prune_schedule(dormant, _now());
-    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
-    delete from schedule_owner o where o.schedule = dormant collate "C";
-  end loop;
 end
 $$;
 
@@ -35461,19 +34671,10 @@ begin
     candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
-        state (turn, since)
+      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
       cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = state.turn
-          and j.turn <> _turn_holds_slot()
-          and coalesce(j.resume_at, j.run_at) >= state.since
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
+        select * from _waiting_in_group(target.id, g.key, state.turn, tail, clock) w
+        where w.run_at <= clock
         limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated
@@ -35514,24 +34715,9 @@ begin
     select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
       count(*) filter (where not r.unevaluated)
     into candidates, ready
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
-        and _last_lane(_evaluate_next_in_lanes.queue_id)
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(queue_id, clock) lane
     cross join lateral (
-      select j.id, j.run_at,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
+      select * from _due_in_lane(lane.id, lane.head, lane.head_id, clock) j where j.ready
       limit reach
     ) r;
     if candidates is not null then
@@ -35569,58 +34755,6 @@ begin
   select s, (select o.options from schedule_option o where o.schedule = s.name)
   from schedule s
   where s.queue = any (array(select q.name from queue q where q.id = any (queue_ids)));
-end
-$$;
-
-create or replace function _fail_attempts(
-  ids bigint[],
-  indexes integer[],
-  tokens bigint[],
-  errors text[],
-  clock timestamptz,
-  out dead bigint[],
-  out cancelled bigint[]
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  failed bigint[];
-  failed_errors text[];
-  has_keys boolean;
-begin
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    bool_or(x.dedup_key is not null)
-  into failed, failed_errors, dead, has_keys
-  from (
-    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-  if has_keys then
-    cancelled := _cancel_superseded(failed, failed_errors);
-    dead := _without_ids(dead, cancelled);
-  end if;
-  if dead is not null then
-    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
-      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
-  end if;
 end
 $$;
 
@@ -35702,12 +34836,8 @@ declare
   can_start boolean := false;
 begin
   if target.group_limit < unlimited() and exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (h.lease_until is not null or h.run_at > clock)
+      select from _holders_in_group(target.id, key, tail) h
+      where h.lease_until is not null or h.run_at > clock and target.group_limit = 1
       offset target.group_limit - 1)
     or exists (
       select from dead_job d
@@ -35751,11 +34881,14 @@ as $$
   ) or exists (
     select
     from (
-      select t.counted_until from throttle t where t.queue_id = target.id
+      select t.counted_until, t.counted_for from throttle t where t.queue_id = target.id
       order by t.seq desc limit 1
     ) latest
     where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
+      and since + coalesce(latest.counted_for, target.rate_interval) < any (latest.counted_until)
+  ) or exists (
+    select from _queue_limits(target.id) l (names)
+    where (_own_place(target.id, l.names, clock)).job_id is not null
   ) or exists (
     select
     from lane l
@@ -35802,30 +34935,6 @@ begin
 end
 $$;
 
-create or replace function _has_successor(declared declared_schedule, clock timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return exists (
-    select from schedule s
-    join schedule_owner o on o.schedule = s.name
-    join schedule_report successor on successor.application = o.application
-    where s.name = declared.schedule and _serves_queue(successor.queues, s.queue)
-      and successor.silent_at > clock and isfinite(successor.silent_at)
-      -- Unrelated services may have one default name. Its later worker must therefore have taken
-      -- over the queue, and declare a schedule for it that the last declarer lacked.
-      and (o.state = 'undeclared' or exists (
-        select from schedule_report declarer
-        join schedule other on successor.schedules <question mark> other.name and other.queue = s.queue
-        where declarer.instance = declared.instance and _serves_queue(declarer.queues, s.queue)
-          and declarer.first_seen_at < successor.first_seen_at
-          and not declarer.schedules <question mark> other.name)));
-end
-$$;
-
 create or replace function _held_groups(target queue, clock timestamptz)
 returns table (key text, job_id bigint, duration interval)
 language plpgsql
@@ -35861,14 +34970,14 @@ begin
           from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
       end as failing_since
     from (
-      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      select j.id, j.run_at, j.last_error, j.lease_until,
+        _failed_runs(j.id, j.attempt, j.last_error) as runs
       from job j
-      where _queue_of(j.lane_id) = target.id and j.group_key = g.key collate "C"
-        and j.turn = _turn_holds_slot()
-      limit 10
+      where j.id = any (array(
+        select h.id from _holders_in_group(target.id, g.key collate "C", '-infinity') h limit 10))
     ) s
     -- A job that is not failing comes first, because the group advances in its slot.
-    order by 2 desc nulls first
+    order by 2 desc nulls first, s.run_at
     limit 1
   ) holder
   where holder.failing_since < latest_start;
@@ -36321,23 +35430,6 @@ begin
 end
 $$;
 
-create or replace function _move_legacy_history()
-returns void
-language plpgsql
-volatile
-set search_path from current
-set jit = off
-as $$
-begin
-  if _is_subscriber() then
-    return;
-  end if;
-  with moved as (delete from done_job_legacy d where true returning d.*)
-  insert into done_job select * from moved m where m.keep_until > (select _now())
-  on conflict do nothing;
-end
-$$;
-
 create or replace function _move_recovery_cursor(lane_id bigint, run_at timestamptz, job_id bigint)
 returns void
 language plpgsql
@@ -36478,8 +35570,14 @@ begin
     -- A group with unlimited slots is never full, and can have any number of holders.
     holders := case slots when unlimited() then '{}'
       else _slot_holders(target.id, backlog_key, clock) end;
+    -- Only running jobs keep a tenant full. Its other holders were released without a delay, or
+    -- date from a time when the group had one slot.
+    if slots > 1 and cardinality(holders) >= slots then
+      perform _free_tenant_slots(holders);
+      holders := _slot_holders(target.id, backlog_key, clock);
+    end if;
     excess := '{}';
-    if cardinality(holders) > slots and locks_left > 0
+    if slots = 1 and cardinality(holders) > 1 and locks_left > 0
       and _excess_slot_holders(holders, slots) <> '{}'
     then
       continue when not pg_try_advisory_xact_lock(lock_key);
@@ -36572,7 +35670,11 @@ as $$
     group by p.group_key
   ) g
   where case when (select * from _has_group_limits((target).id))
-    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    -- A group that runs at its rate is not held for a moment before each claim. A pause
+    -- counts only until its end.
+    then (
+      select s.held_until is null or s.held_until <= clock and s.held_until = s.paused_until
+      from _group_limits(target, g.group_key, clock - interval '1 second') s)
     else true end
 $$;
 
@@ -36740,40 +35842,6 @@ begin
 end
 $$;
 
-create or replace function _put_list_in_force(
-  list schedule_declaration,
-  changed text[],
-  was_in_force boolean,
-  name_is_shared boolean,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if not was_in_force then
-    update schedule_declaration d set refused_at = null
-    where d.application = list.application and d.outline = list.outline
-      and d.refused_at is not null;
-  end if;
-
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (list.application, list.digest)
-    -- The name of an application may differ between two versions of its code, so a list under any
-    -- name is replaced if one of its schedules has changed.
-    and (d.schedules && changed collate "C"
-      or not name_is_shared and _is_same_application(list, d.application, d.queues));
-
-  insert into schedule_declaration as d values (list.*)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-end
-$$;
-
 create or replace function _queues_to_export(queues text[])
 returns bigint[]
 language plpgsql
@@ -36850,87 +35918,11 @@ begin
 end
 $$;
 
-create or replace function _record_declarer(report schedule_report, clock timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- A worker sends its first report within this time after its declaration.
-  report_delay constant interval := interval '10 seconds';
-  taken text;
-begin
-  for taken in
-    select d.schedule
-    from declared_schedule d
-    join schedule s on s.name = d.schedule
-    where report.schedules <question mark> d.schedule
-      and (d.dormant_since is not null or not exists (
-        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
-    for update skip locked
-  loop
-    perform _revive_schedule(taken);
-    update declared_schedule d set instance = report.instance, queues = report.queues
-    where d.schedule = taken collate "C";
-  end loop;
-
-  -- Workers of earlier releases did not report their schedules. A worker of the same application
-  -- supplies the queues, unless they were stored. A default name must also match by its queue.
-  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
-  from schedule_owner o
-  where o.schedule = d.schedule and d.schedule = any (array(
-    select u.schedule
-    from declared_schedule u
-    join schedule_owner w on w.schedule = u.schedule
-    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
-    where u.queues is null and u.declared_at < clock - report_delay
-      and w.application = report.application
-      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
-    for update of u skip locked));
-end
-$$;
-
 create or replace function _recovery_cursor_id(lane_id bigint)
 returns bigint
 language sql
 immutable
 return lane_id - 9223372036854775807;
-
-create or replace function _restart_period(
-  declared declared_schedule,
-  declarer_is_silent boolean,
-  clock timestamptz
-)
-returns interval
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  -- A named application has declared a list without it, so this is no restart.
-  if exists (
-    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
-  then
-    return interval '0';
-  end if;
-
-  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
-  -- not repeat its ticks. The period is not zero, because two services may have one default name.
-  if exists (
-    select from schedule_report r
-    join schedule_owner o on o.application = r.application and not r.schedules <question mark> o.schedule
-    join schedule added on added.name = o.schedule
-    join schedule s on s.name = declared.schedule and s.queue = added.queue
-    where r.instance = declared.instance
-      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
-  then
-    return interval '10 seconds';
-  end if;
-
-  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
-end
-$$;
 
 create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
 returns table (job_id bigint, outcome text)
@@ -36947,6 +35939,8 @@ declare
   candidate record;
   ended done_job;
   restored bigint[] := '{}'::bigint[];
+  roots bigint[] := '{}'::bigint[];
+  descendants bigint[];
 begin
   if not dry_run then
     parents := array(
@@ -36966,7 +35960,7 @@ begin
     ended := candidate.ended;
     job_id := ended.id;
     outcome := _restore_obstacle(ended, '{}');
-    -- A parent that a call has cancelled has lost its links. It gets them back once it is live.
+    -- In a dry run, the parent is still cancelled. A release before 0014 also deleted its links.
     if outcome = 'parent ended' and (ended.parent_id = any (restored)
       or exists (select from job j where j.id = ended.parent_id))
     then
@@ -36979,21 +35973,35 @@ begin
       outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
     end if;
     if outcome = 'restored' then
+      roots := roots || case when (ended.parent_id = any (restored)) is not true
+        then array[ended.id] end;
       restored := array_append(restored, ended.id);
     end if;
     return next;
   end loop;
 
   if dry_run then
+    descendants := array(
+      with recursive down (id) as (
+        select unnest(restored)
+        union
+        select c.id
+        from down p, unnest(_cancelled_with(array[p.id])) c (id)
+        where c.id <> all (ids) and _child_obstacle(c.id) is null
+      )
+      select w.id from down w where w.id <> all (ids) limit _unpark_batch());
     return query
+    select unnest(descendants), 'dependent restored'
+    union
     select p.job_id, 'dependent restored'
-    from _preview_dependents(restored) p
+    from _preview_dependents(restored || descendants) p
     where p.outcome = 'restored' and p.job_id <> all (ids);
   else
     return query
     select r.job_id, 'dependent restored'
     from _review_dependents(restored) r
     where r.outcome = 'restored' and r.job_id <> all (ids);
+    perform _warn_of_suspended_jobs(roots);
   end if;
 end
 $$;
@@ -37043,6 +36051,10 @@ returns void
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   obstacles constant text[] := array(
@@ -37050,6 +36062,11 @@ declare
     from _review_dependents(ids) r
     -- A new tree does the work of a superseded job.
     where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+      -- _check_restored_job reports the descendants.
+      and not exists (
+        select from link l
+        where l.on_id = r.job_id and l.on_id > 0 and l.error = _with_parent_mark()
+        offset 0)
     order by 1);
 begin
   if obstacles <> '{}' then
@@ -37073,9 +36090,9 @@ begin
   return case
     when not exists (select from queue q where q.id = ended.queue_id and q.current)
       then 'queue dropped'
-    when ended.parent_id is not null and _linked_parent(ended.id) is null
-      or ended.parent_id <> all (redriven)
-        and exists (select from dead_job p where p.id = ended.parent_id)
+    when ended.parent_id is not null and ended.parent_id <> all (redriven)
+      and (_linked_parent(ended.id) is null
+        or exists (select from dead_job p where p.id = ended.parent_id))
       then 'parent ended'
     when _is_superseded(ended.id) then 'duplicate'
   end;
@@ -37095,25 +36112,30 @@ as $$
 #variable_conflict use_variable
 declare
   clock constant timestamptz := _now();
+  with_parent constant boolean := exists (
+    select from link l, lateral (select from job j where j.id = l.job_id offset 0) p
+    where l.on_id = job_id and l.on_id > 0 and l.error = _with_parent_mark());
   ended done_job;
   has_returned boolean;
   restorable_until timestamptz;
   outcome text;
 begin
   select * into ended from done_job d
-  where d.id = job_id and d.keep_until > clock and d.restore_data <question mark> 'cause'
+  where d.id = job_id and d.keep_until > clock and (with_parent or d.restore_data <question mark> 'cause')
   for update skip locked;
   if not found then
     return (
       select 'locked' from done_job d
-      where d.id = job_id and d.keep_until > clock and d.restore_data <question mark> 'cause'
+      where d.id = job_id and d.keep_until > clock and (with_parent or d.restore_data <question mark> 'cause')
       limit 1);
   end if;
 
-  has_returned := _cause_has_returned(job_id);
+  has_returned := with_parent or _cause_has_returned(job_id);
   -- With a failed prerequisite, the job would hold its dedup key and might never run. The lock on
   -- its row makes the last of several concurrent redrives see the others.
-  if has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null then
+  if with_parent
+    or has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null
+  then
     -- The lock keeps the parent from ending after the test for obstacles.
     perform from job j where j.id = ended.parent_id for key share skip locked;
     if not found and exists (select from job j where j.id = ended.parent_id) then
@@ -37130,8 +36152,16 @@ begin
       return 'locked';
     end if;
     outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome = 'duplicate' and not with_parent and not _is_superseded(job_id) then
+      outcome := _cancel_older_holder(ended);
+      if outcome = 'cancelled' then
+        outcome := _restore_cancelled_job(ended);
+      end if;
+    end if;
     if outcome in ('restored', 'suspended') then
       return 'restored';
+    elsif outcome = 'locked' or with_parent then
+      return outcome;
     end if;
   end if;
 
@@ -37167,25 +36197,41 @@ returns table (job_id bigint, outcome text)
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   changed bigint[];
+  restored bigint[];
   deferred bigint[] := '{}'::bigint[];
 begin
   while ids <> '{}' loop
     changed := '{}'::bigint[];
+    restored := '{}'::bigint[];
     deferred := deferred || ids[n + 1:];
-    foreach job_id in array ids[1:n] loop
+    -- Of several jobs with one dedup key, the latest goes first, so that no other has to yield it.
+    foreach job_id in array array(
+      select u.id
+      from unnest(ids[1:n]) with ordinality u (id, place)
+      left join lateral (
+        select x.queue_id, x.dedup_key from done_job x where x.id = u.id limit 1) d on true
+      order by case when d.dedup_key is null then 1
+        else row_number() over (partition by d.queue_id, d.dedup_key order by u.id desc) end,
+        u.place)
+    loop
       n := n - 1;
       outcome := _review_cancelled_job(job_id);
       if outcome = 'locked' then
         deferred := deferred || job_id;
       elsif outcome is not null then
         changed := changed || case when outcome <> 'unchanged' then array[job_id] end;
+        restored := restored || case when outcome = 'restored' then array[job_id] end;
         return next;
       end if;
     end loop;
-    ids := _cancelled_for(changed);
+    ids := _cancelled_with(restored) || _cancelled_for(changed);
   end loop;
   perform _defer_reviews(deferred);
 end
@@ -37199,7 +36245,17 @@ set search_path from current
 as $$
 begin
   return query
-  select * from _review_cancelled_jobs(_cancelled_for(ids), _unpark_batch() + cardinality(ids));
+  with reviewed as materialized (
+    select * from _review_cancelled_jobs(
+      _cancelled_with(ids) || _cancelled_for(ids), _unpark_batch() + cardinality(ids))
+  )
+  -- A job that was restored can have lost its dedup key to a later one.
+  select r.job_id,
+    case when r.outcome = 'restored' and _job_state(r.job_id) = 'gone' then 'duplicate'
+      else r.outcome end
+  from reviewed r
+  -- The count makes all reviews precede the first test.
+  where (select count(*) from reviewed) > 0;
 end
 $$;
 
@@ -37231,67 +36287,6 @@ begin
 end
 $$;
 
-create or replace function _review_schedule(
-  declared declared_schedule,
-  prune boolean,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  declarers record;
-begin
-  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
-  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
-  into declarers
-  from (
-    select r.silent_at from schedule_report r
-    where not r.stopped and r.schedules <question mark> declared.schedule
-    union all
-    -- A worker that started later would have revived the schedule by declaring it.
-    select u.silent_at from _unreported_declarers(declared) u
-    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
-  ) w;
-
-  if declarers.any_live then
-    perform
-    from declared_schedule d
-    join schedule s on s.name = d.schedule
-    where d.schedule = declared.schedule and d.dormant_since is not null
-    for update skip locked;
-    -- In the select list above, the call would precede the locks, and could wait for them.
-    if found then
-      perform _revive_schedule(declared.schedule);
-    end if;
-    return;
-  end if;
-
-  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
-    select from unnest(declared.queues) q
-    where not exists (
-      -- A worker without regular reports may have crashed long ago.
-      select from schedule_report r
-      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
-  then
-    update declared_schedule d
-    set dormant_since = clock,
-      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
-    where d.schedule = (
-      -- A worker may have declared the schedule since the caller read the row.
-      select u.schedule from declared_schedule u
-      where u.schedule = declared.schedule and u is not distinct from declared
-      for update skip locked);
-  end if;
-
-  if prune and (not declarers.any_left or declared.restart_until <= clock) then
-    perform _delete_dormant_schedules(array[declared.schedule]);
-  end if;
-end
-$$;
-
 create or replace function _review_within_budget(ids bigint[])
 returns void
 language plpgsql
@@ -37307,41 +36302,6 @@ begin
   from _review_cancelled_jobs(ids, (allowed + _cost_of_review() - 1) / _cost_of_review());
 exception when lock_not_available then
   perform _defer_reviews(ids);
-end
-$$;
-
-create or replace function _revive_schedule(schedule_name text)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  clock constant timestamptz := _now();
-  dormant declared_schedule;
-  revived schedule;
-begin
-  select * into dormant from declared_schedule d
-  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
-  for update;
-  if not found then
-    return;
-  end if;
-  update declared_schedule d set dormant_since = null, restart_until = null
-  where d.schedule = dormant.schedule;
-  select * into revived from schedule s
-  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
-  for update;
-  if not found then
-    return;
-  end if;
-  if clock >= dormant.restart_until and revived.tick_at < clock then
-    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
-  end if;
-  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
-  where s.name = revived.name;
-  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
-  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
 end
 $$;
 
@@ -37382,7 +36342,7 @@ begin
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   elsif target.has_groups or together then
-    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+    return query select * from _lease_in_rounds(queue, worker, target.max_jobs,
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   else
@@ -37409,18 +36369,13 @@ begin
       -- since the statement's snapshot is left for the next claim.
       where j.ctid = any (array(
         select ready.ctid
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc  -- Each priority has a lane. The highest comes first.
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        from _lane_heads(target.id, clock) lane
         cross join lateral (
           select r.ctid from job r
           where r.lane_id = lane.id
             and r.lane_id > 0  -- The predicate of the index job_claim.
             -- Starting at the watermark skips the index entries of finished jobs.
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and (r.run_at, r.id) >= (coalesce(lane.head, '-infinity'), coalesce(lane.head_id, 0))
             and r.run_at <= clock
             -- test point: claim lease check
             and r.lease_until is null  -- Maintenance recovers expired leases.
@@ -37450,167 +36405,6 @@ begin
     return query select * from _claim_after_suspects(
       queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
   end if;
-end
-$$;
-
-create or replace function _run_claim_rounds(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean,
-  write_limit bigint
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_rounds constant integer := 6;
-  rounds_before_parking constant integer := 3;
-  max_skipped_jobs constant integer := 200;
-  max_parked_per_group constant integer := 1000;
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-  is_last_round boolean;
-begin
-  if target.paused then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  write_limit := _write_limit_for(n, write_limit);
-
-  for round in 1..max_rounds loop
-    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
-    -- continues. Round robin may go on, because it passes a backlog without writing it.
-    is_last_round := round > 1 and _writes_until(write_limit) = 0;
-
-    -- 1. Select candidates and lock their groups.
-    chosen := _choose_candidates(
-      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
-
-    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        -- Under max_running, the end of the lease must notify idle consumers.
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _run_claim_rounds.worker,
-        lease_until = least(
-          chosen.clock + coalesce(
-            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
-              _run_claim_rounds.worker, chosen.clock)),
-            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
-            _job_timeout(j, target.version, target.visibility_timeout)),
-          _attempt_deadline(j, run_time, chosen.clock, popping))
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    -- One suspect affects all rows, because the later jobs of its group are released with it.
-    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
-      or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
-    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
-    -- have a lower priority, or a later run_at from an unpark or a retry.
-    window earlier_in_group as (
-      partition by c.group_key collate "C", case when c.group_key is null then c.id end
-      order by coalesce(c.resume_at, c.run_at), c.id)
-    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
-      coalesce(c.resume_at, c.run_at), c.id;
-    get diagnostics taken = row_count;
-
-    -- 3. Apply the pauses and rates of the groups, if the queue has any.
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _count_and_hold_groups(
-        target, chosen.states, chosen.keys, chosen.clock, write_limit);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-
-    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
-    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
-    -- one job is enough: a concurrent claim may have taken others that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
-    parking_moved_jobs := false;
-    if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
-    then
-      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
-    end if;
-
-    -- 5. Repeat if another scan may find the missing jobs.
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
-    exit when is_last_round and not use_round_robin;
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and max_bytes is not null;
-    n := n - taken;
-  end loop;
 end
 $$;
 
@@ -37667,27 +36461,12 @@ begin
   unevaluated := array[]::bigint[];
   skipped_jobs := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
+    select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+      j.lease_until is not null as runs, j.unevaluated
+    from _lane_heads(target.id, clock) l
+    cross join _due_in_lane(l.id, l.head, l.head_id, clock) j
+    where (j.expires_at is null or j.expires_at > clock)
+      and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
   loop
     if ready.runs then
       if limited then
@@ -37792,18 +36571,16 @@ declare
   groups text[];
   locked text[] := array[]::text[];
   within record;
+  taken tid[];
+  waiting tid[];
 begin
   candidates := array[]::tid[];
   skipped_jobs := 0;
   reached_target := false;
   for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
+    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail,
+      min(l.id) over () as lowest
+    from _lane_heads(target.id, clock) l
     order by l.id desc
   loop
     foreach rotating in array array[true, false] loop
@@ -37812,16 +36589,9 @@ begin
         array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
       into front
       from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
+        select j.ctid, j.group_key, j.group_key is null and not j.unevaluated as free
+        from _due_in_lane(lane.id, lane.head, lane.head_id, clock) j
+        where j.ready
         limit case when rotating then n - cardinality(candidates) else 1000 end
       ) r;
       exit when front.jobs = 0;
@@ -37862,12 +36632,30 @@ begin
           exit when cardinality(within.candidates) not between share and wanted - 1;
           share := 4 * share;
         end loop;
-        candidates := candidates || within.candidates[1:wanted];
+        taken := within.candidates;
         states := states || within.states;
       else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+        taken := _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
       end if;
+      -- A tenant's jobs lend no priority, so those of lower lanes wait for their own turn.
+      if lane.id > lane.lowest and (limited or target.group_limit > 1) then
+        select coalesce(array_agg(u.ctid) filter (where not j.waits), '{}'),
+          waiting || array_agg(u.ctid) filter (where j.waits)
+        into taken, waiting
+        from unnest(taken) u (ctid)
+        cross join lateral (
+          select x.lane_id < lane.id and (select * from _is_tenant(target.id, x.group_key))
+          from job x where x.ctid = u.ctid
+          offset 0
+        ) j (waits);
+      end if;
+      -- Their tenants are locked already, so those jobs follow the turns of the others.
+      if not rotating and waiting is not null then
+        taken := taken || array(
+          select j.ctid from job j where j.ctid = any (waiting) and j.lane_id + 0 = lane.id
+          order by _group_position(j), j.id);
+      end if;
+      candidates := candidates || taken[1:wanted];
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
       reached_target := cardinality(candidates) >= n
@@ -37922,7 +36710,7 @@ begin
     perform _record_errors(crashed.exhausted, crashed.attempt_errors);
     cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
     perform _dead_letter_jobs(
-      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+      array_agg(u.id order by u.id), 'max crashes reached', array_agg(u.error order by u.id))
     from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
     where u.id <> all (cancelled)
     having count(*) > 0;
@@ -37961,21 +36749,10 @@ begin
       select first_jobs.key, count(*) as jobs, sum(count(*)) over () as all_jobs
       from (
         select due.group_key collate "C" as key
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock
+        from _lane_heads(target.id, clock) l
         cross join lateral (
-          select j.group_key
-          from job j
-          where j.lane_id = lane.id
-            and j.lane_id > 0
-            and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and j.run_at <= clock
-            and j.lease_until is null
-          order by j.run_at, j.id
+          select j.group_key from _due_in_lane(l.id, l.head, l.head_id, clock) j
+          where j.lease_until is null
           limit examined_jobs
         ) due
         limit examined_jobs
@@ -38073,24 +36850,6 @@ begin
 end
 $$;
 
-create or replace function _unreported_declarers(declared declared_schedule)
-returns setof worker_report
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query
-  select w.*
-  from worker_report w
-  where not w.stopped
-    and not exists (select from schedule_report r where r.instance = w.instance)
-    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
-    and (declared.instance is null
-      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
-end
-$$;
-
 create or replace function _until_cause_ends()
 returns timestamptz
 language sql
@@ -38112,6 +36871,7 @@ declare
   parent_tree constant bigint := (
     select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
   matched record;
+  clock timestamptz;
 begin
   -- The job may be a sibling, or a dependency of the parent.
   if exists (select from link l where l.job_id = parent_id and -l.on_id = -job_id) then
@@ -38128,6 +36888,7 @@ begin
   end;
   select coalesce(j.tree_id, j.id) as tree, _is_dead_letter(j.payload) as is_letter into matched
   from job j where j.id = job_id;
+  clock := _now();
 
   if found and matched.is_letter is not true then
     -- The children of a newer tree may depend on this one; see _add_dependencies. A new tree is
@@ -38146,7 +36907,7 @@ begin
       jsonb_build_array(jsonb_build_object('outcome', 'acked')
         || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
     from done_job d where d.id = job_id;
-  elsif exists (select from _stored_job(job_id, _now())) then
+  elsif exists (select from _stored_job(job_id, clock)) then
     -- The job is dead or cancelled, or is the dead letter that has taken over an external id.
     raise exception 'a child is a duplicate of a dead or cancelled job'
       using errcode = 'JQ004',
@@ -38370,10 +37131,26 @@ begin
     cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
     -- Without on_dead, only a failed dependency cancels a job, as in _failed_dependency.
     where coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+  ), cancelled as (
+    select w.id from down w where w.id <> all (job_ids) limit _unpark_batch()
   )
   select g.id, case when g.keep_done is null then 'deleted' else 'kept' end from given g
   union all
-  (select w.id, 'dependent' from down w where w.id <> all (job_ids) limit _unpark_batch())
+  select w.id, 'dependent' from cancelled w
+  union all
+  (
+    select distinct l.job_id, 'runs'
+    from (select g.id from given g union all table cancelled) p
+    cross join lateral (
+      select x.job_id, x.child from link x
+      where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+      offset 0
+    ) l
+    cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
+    where coalesce(j.on_dead = 'run', l.child)
+      and l.job_id <> all (job_ids) and l.job_id not in (table cancelled)
+    limit _unpark_batch()
+  )
   order by 1;
 end
 $$;
@@ -38497,14 +37274,15 @@ declare
   clock constant timestamptz := _now();
   silent_at timestamptz;
   report schedule_report;
+  listed jsonb;
 begin
   if _is_open_to_public() then
     perform _check_caller('report_schedules');
   end if;
   if not coalesce(length(instance) <= 200, false) then
     raise exception 'instance must have at most 200 characters' using errcode = '22023';
-  elsif num_nulls(prune, stopped) > 0 then
-    raise exception 'prune and stopped must not be null' using errcode = '22023';
+  elsif stopped is null then
+    raise exception 'stopped must not be null' using errcode = '22023';
   elsif date_part('epoch', every) not between 1 and 3600 then
     raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
   elsif exists (select from unnest(schedules) s where s ->> 'name' is null) then
@@ -38512,8 +37290,8 @@ begin
   end if;
   perform _check_queue_list(queues);
   perform _require_read_committed('report_schedules');
-  silent_at := case
-    when stopped then clock else coalesce(clock + 3.5 * _fixed_interval(every), 'infinity') end;
+  silent_at := case when stopped then clock
+    else clock + coalesce(3.5 * _fixed_interval(every), interval '24 hours') end;
 
   if schedules is null then
     update schedule_report r set stopped = stopped, silent_at = silent_at
@@ -38522,33 +37300,40 @@ begin
     if not found then
       return false;
     end if;
+    -- The operator loads a large list, which each lookup would otherwise read from the table.
+    listed := report.schedules || '{}';
   else
     delete from schedule_report r
     where r.instance = any (array(
       select o.instance from schedule_report o
-      where o.silent_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+      where o.silent_at < clock - interval '1 hour'
       limit 1000
       for update skip locked));
+    select coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}')
+    into listed
+    from unnest(schedules) s;
     insert into schedule_report as r
-    select instance, regexp_replace(application collate "C", '^default:', ''), queues,
-      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
-      stopped, clock, silent_at
-    from unnest(schedules) s
+    values (instance, application, queues, listed, stopped, clock, silent_at, _json_digest(listed))
     on conflict on constraint schedule_report_pkey do update
-    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
-      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    set (application, queues, schedules, stopped, silent_at, list_digest) = (
+      excluded.application, excluded.queues, excluded.schedules, excluded.stopped,
+      excluded.silent_at, excluded.list_digest)
     returning r.* into report;
   end if;
 
-  perform _record_declarer(report, clock);
-  perform _review_schedule(d, prune, clock)
+  -- While the last declarer is live and has this worker's definition, there is nothing to decide.
+  perform _resolve_schedule(d.schedule)
   from declared_schedule d
   join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
-  where not exists (
-      select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
-    -- A review reads all reports, so each worker does those of its own queues.
-    and d.queues is not null
-    and exists (select from unnest(d.queues || s.queue) q where _serves_queue(report.queues, q));
+  left join schedule_report last on last.instance = d.instance and last.silent_at > clock
+  where case when listed <question mark> d.schedule
+    then last.instance is null or schedules is not null or d.dormant_since is not null
+      or decode(listed ->> d.schedule, 'base64') is distinct from d.digest
+      or s.due_at > s.tick_at and s.last_error is null
+    -- Each worker reviews only the schedules of its own service. Its list may have changed.
+    when (last.instance is null or last.instance = report.instance)
+      and d.instance is not null and d.dormant_since is null
+    then _is_of_service(d, s.queue, report.application, report.queues) end;
   return true;
 end
 $$;
@@ -38559,52 +37344,18 @@ from declared_schedule d
 join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
 where d.dormant_since is not null;
 
-create or replace function _delete_history(part regclass, today date)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set enable_seqscan = off
-set enable_sort = off
-set jit = off
-as $$
-declare
-  allowed constant bigint := (_budget_left('history')).bytes;
-  address tid;
-  size bigint;
-  taken tid[] := array[]::tid[];
-  bytes bigint := 0::bigint;
-  days bigint;
-begin
-  for address, size in execute format($sql$
-    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
-      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
-      + coalesce(pg_column_size(last_error), 0)
-    from %s
-    where (keep_until at time zone 'UTC')::date < $1
-    order by (keep_until at time zone 'UTC')::date
-    limit 100000$sql$, part) using today
-  loop
-    exit when bytes >= allowed;
-    taken := taken || address;
-    bytes := bytes + size;
-  end loop;
-  perform _spend_budget('history', cardinality(taken),
-    case when cardinality(taken) < 100000 then bytes else allowed end);
-  execute format($sql$
-    with deleted as (
-      delete from %s
-      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
-      returning keep_until
-    )
-    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
-  into days using today, taken;
-  return days;
-end
-$$;
-
-create or replace function _park_group_backlog(target queue, n integer)
-returns boolean
+create or replace function _admit_candidates(
+  queue_id bigint,
+  limits text[],
+  candidates tid[],
+  n integer,
+  since timestamptz,
+  clock timestamptz,
+  out admitted tid[],
+  out ids bigint[],
+  out keys text[],
+  out refused_id bigint
+)
 language plpgsql
 volatile
 set search_path from current
@@ -38614,138 +37365,623 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
-  tail constant timestamptz := _queue_tail(target.id, clock);
-  keys text[];
-  are_large boolean[];
-  min_per_group constant integer := 100;
-  changing boolean;
-  slots integer;
-  held boolean;
-  changed boolean := false;
-  backlog_key text;
-  large boolean;
-  lock_key bigint;
-  holders bigint[];
-  excess bigint[];
-  locked bigint;
-  contended integer := 0;
-  max_locks constant integer := 16;
-  locks_left integer := max_locks;
-  free loose_end[] := array[]::loose_end[];
+  candidate record;
+  read_for integer;
+  amounts bigint[];
+  rooms bigint[];
+  spent bigint[] := array_fill(0::bigint, array[cardinality(limits)]);
+  needed bigint[] := spent;
 begin
-  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
-  from _backlogged_groups(target, n, tail, clock) g;
-  if keys is null then
-    return false;
-  end if;
-  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
-  -- would spend most of the time on the steps that precede the parking.
-  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
-  -- test point: park backlog lock
-  changing := not _try_share_limits(target.id);
-  select * into target from queue q where q.id = target.id and q.current;
-  if not found then
-    return false;
-  end if;
-  for backlog_key, large, slots, held in
-    select g.key, g.is_large, l.slots, l.held_until is not null
-    from unnest(keys, are_large) g (key, is_large)
-    cross join lateral _group_limits(target, g.key, clock) l
+  admitted := '{}';
+  for candidate in
+    select u.ctid, j.*
+    from unnest(candidates) u (ctid)
+    cross join lateral (
+      select x.id, x.group_key, _priority_of(x.lane_id) as priority, x.headers -> 'cost' as cost
+      from job x where x.ctid = u.ctid
+      offset 0
+    ) j
   loop
-    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
-    exit when changed and _writes_left() = 0;
-    lock_key := _group_lock_key(target.id, backlog_key);
-    continue when not _lock_is_free(lock_key);
-    if held then
-      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
-      locks_left := locks_left - 1;
-      changed := _hold_group(target, backlog_key, n) or changed;
-      continue;
+    -- The room depends on the position in the line. A paused limit has none.
+    if candidate.priority is distinct from read_for then
+      read_for := candidate.priority;
+      select array_agg(l.amount),
+        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost::bigint end)
+      into amounts, rooms
+      from unnest(limits) u (name)
+      left join lateral _limit_state(u.name, clock) l on true
+      cross join lateral (
+        -- Once there is room for a job of a higher priority, its queue claims first, since it may
+        -- have more such jobs.
+        select least(l.amount, coalesce(sum(
+          case when p.priority > candidate.priority and p.fits_at <= clock then l.amount
+            else p.cost end), 0))
+        from _places_ahead(l.line, l.amount, l.span, queue_id, candidate.priority, since, clock) p
+        where p.is_near
+      ) r (cost);
     end if;
-    -- A group with unlimited slots is never full, and can have any number of holders.
-    holders := case slots when unlimited() then '{}'
-      else _slot_holders(target.id, backlog_key, clock) end;
-    excess := '{}';
-    if cardinality(holders) > slots and locks_left > 0
-      and _excess_slot_holders(holders, slots) <> '{}'
-    then
-      continue when not pg_try_advisory_xact_lock(lock_key);
-      locks_left := locks_left - 1;
-      holders := _slot_holders(target.id, backlog_key, clock);
-      excess := _excess_slot_holders(holders, slots);
-    end if;
-    perform
-    from dead_job d
-    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
-    for share skip locked;
-    if found then
-      excess := _slot_holders(target.id, backlog_key, clock);
-    elsif cardinality(holders) < slots then
-      if not (large and locks_left > 0
-        and _first_job_is_locked(target.id, backlog_key, tail, clock))
-      then
-        free := free || _slot_item(target.id, backlog_key);
-        continue;
+    for i in 1..cardinality(limits) loop
+      -- A job that costs more than the whole amount fits in an empty window.
+      needed[i] := spent[i] + least(_job_cost(candidate.cost, limits[i]), amounts[i]);
+      -- A job that costs nothing fits even if the room is negative.
+      if rooms[i] is null or needed[i] > greatest(rooms[i], spent[i]) then
+        refused_id := candidate.id;
+        return;
       end if;
-      continue when not pg_try_advisory_xact_lock(lock_key);
-      locks_left := locks_left - 1;
-      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
-    else
-      -- test point: flag slot holders
-      update job j
-      set awaited = true
-      where j.id = any (array(
-        select x.id
-        from job x
-        where x.id = any (holders)
-          and x.id <> all (excess)
-          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
-        for no key update skip locked));
-      get diagnostics locked = row_count;
-      if locked < cardinality(holders) - cardinality(excess) then
-        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
-        contended := contended + 1;
-        continue when not large and contended < 100 or locks_left = 0;
-        continue when not pg_try_advisory_xact_lock(lock_key);
-        locks_left := locks_left - 1;
-        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
-      end if;
-    end if;
-    -- A claim that took the group lock after the first test may not have seen a full group.
-    continue when not _lock_is_free(lock_key);
-    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
-      changed := true;
-      if changing then
-        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
-      end if;
+    end loop;
+
+    -- Locking comes last, so that a claim that admits nothing writes nothing.
+    continue when _try_lock_ready(array[candidate.ctid], 1, clock) = '{}';
+    admitted := admitted || candidate.ctid;
+    ids := ids || candidate.id;
+    keys := keys || candidate.group_key;
+    exit when cardinality(admitted) = n;
+    spent := needed;
+    -- A start ends the queue's place, so the room of its further jobs must be read again.
+    if since is not null then
+      since := null;
+      read_for := null;
     end if;
   end loop;
-  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
-    changed := true;
+end
+$$;
+
+create or replace function _append_limit_usage(
+  name text,
+  cost bigint,
+  queue_id bigint,
+  place limit_place,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  with state as materialized (
+    select l.span, l.seq, l.started_at, l.costs, l.line from _limit_state(name, clock) l
+  ), superseded as (
+    -- An open drop_limit may have locked the row.
+    delete from limit_usage u
+    where u.ctid = (
+      select x.ctid from limit_usage x
+      where x.name = name collate "C" and x.seq = (select s.seq from state s)
+      for update skip locked)
+  )
+  insert into limit_usage
+  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'),
+    coalesce(w.queue_ids, '{}'), coalesce(w.job_ids, '{}'), coalesce(w.job_costs, '{}'),
+    coalesce(w.priorities, '{}'), coalesce(w.since, '{}'), coalesce(w.fits_at, '{}')
+  from state s
+  cross join lateral (
+    select array_agg(r.at) as started_at, array_agg(r.n) as costs
+    from _recent_starts(s.started_at || case when cost > 0 then array[clock] end, s.costs || cost,
+      s.span, clock) r
+  ) b
+  cross join lateral (
+    select array_agg(p.queue_id), array_agg(p.job_id), array_agg(p.cost), array_agg(p.priority),
+      array_agg(p.since), array_agg(p.fits_at)
+    from (
+      select x.* from unnest(s.line) x
+      -- A place that waits for a pause without end never times out.
+      where x.queue_id <> queue_id
+        and case when x.fits_at = 'infinity' then _is_valid_place(x, clock) else true end
+      union all
+      select (place).* where place is not null
+    ) p
+  ) w (queue_ids, job_ids, job_costs, priorities, since, fits_at);
+end
+$$;
+
+create or replace function _apply_definition(declared declared_schedule, chosen schedule_definition)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  checked constant record := _checked_definition(chosen.definition);
+  replaced record;
+  resume_at timestamptz;
+  changed boolean;
+begin
+  -- A definition that returns before any tick has fired resumes where it stopped. Otherwise the
+  -- restart of a single new worker could lose a tick to the times of the older definition.
+  if declared.digest <> chosen.digest then
+    select nullif(s.tick_at, 'infinity') as tick_at,
+      greatest(s.last_run_at, s.last_skip_at) as last_tick_at
+    into replaced
+    from schedule s where s.name = chosen.schedule
+    for update;
+    update schedule_definition f
+    set tick_at = replaced.tick_at, last_tick_at = replaced.last_tick_at
+    where f.schedule = declared.schedule and f.digest = declared.digest;
+    if chosen.last_tick_at is not distinct from replaced.last_tick_at then
+      resume_at := chosen.tick_at;
+    end if;
   end if;
-  perform _spend_locks(max_locks - locks_left);
-  if changed then
-    perform _record_progress(target.id);
-  end if;
+  changed := _store_schedule(checked.given, checked.options, resume_at);
+
+  insert into declared_schedule (schedule, changed_at, declared_at, digest)
+  select s.name, s.changed_at, _now(), chosen.digest from schedule s where s.name = chosen.schedule
+  on conflict (schedule) do update
+  set (changed_at, declared_at, digest) =
+    (excluded.changed_at, excluded.declared_at, excluded.digest);
   return changed;
 end
 $$;
 
-create or replace function _empty_legacy_tables()
-returns setof regclass
+create or replace function _backlog_advice(queue_id bigint, clock timestamptz)
+returns table (cause text, hint text)
 language sql
+stable
+as $$
+  select '; ' || h.detail, case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    else 'More workers do not help, because ' || h.detail || '. ' || h.remedy end
+  from queue target
+  left join lateral (
+    select * from _holding_limits(target, clock) l where l.is_cause limit 1) h on true
+  where target.id = queue_id and target.current
+$$;
+
+create or replace function _batch_clock(clock timestamptz)
+returns timestamptz
+language sql
+volatile
+return greatest(clock, _now());
+
+create or replace function _caller_has(capability text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller constant name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+begin
+  return pg_has_role(caller, current_user, 'usage') or exists (
+    select from _role_capabilities() r
+    where r.capability = _caller_has.capability and pg_has_role(caller, r.grantee, 'usage'));
+end
+$$;
+
+create or replace function _cancel_older_holder(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  holder_id constant bigint := _reserve_key(ended.queue_id, ended.dedup_key, true, false);
+  holder job;
+begin
+  if holder_id is null then
+    return 'cancelled';
+  elsif not exists (
+    select from job j
+    where j.id = holder_id and j.id < ended.id and j.enqueued_at <= ended.enqueued_at
+      -- `debounce` keeps enqueued_at, but replaces the links. A restored job has a dependency that
+      -- has returned, or a child that is older than the returning job or that a run has added.
+      and exists (
+        select from link l
+        where l.job_id = holder_id and case when l.child then l.on_id < ended.id or j.token > 0
+          else l.error is not null end
+        offset 0))
+  then
+    return 'duplicate';
+  end if;
+  select * into holder from job j where j.id = holder_id and j.lease_until is null
+  for update skip locked;
+  if not found then
+    return 'locked';
+  end if;
+  perform _cancel_dependent(holder, ended.id);
+  return 'cancelled';
+end
+$$;
+
+create or replace function _cancelled_with(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select l.on_id
+    from unnest(ids) u (id), lateral (
+      select x.on_id from link x where x.job_id = u.id and x.error = _with_parent_mark() offset 0) l
+    order by l.on_id);
+end
+$$;
+
+create or replace function _charge_limits(
+  queue_id bigint,
+  limits text[],
+  job_ids bigint[],
+  refused_id bigint,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  previous limit_place;
+  place limit_place;
+  cost jsonb;
+begin
+  -- 1. Charge. The round has released the suspects that its worker may not hold, and those are
+  -- free. Any start ends the queue's place.
+  if job_ids is not null then
+    perform _append_limit_usage(
+      n.name, sum(_job_cost(j.cost, n.name))::bigint, queue_id, null, clock)
+    from unnest(array(
+      select x.headers -> 'cost' from job x where x.id = any (job_ids) and x.lease_until is not null
+    )) j (cost)
+    cross join unnest(limits) n (name)
+    group by n.name;
+  end if;
+  if refused_id is null then
+    return;
+  end if;
+
+  -- 2. Take or keep a place. It is in all lines, because the job needs all its limits at once.
+  previous := _own_place(queue_id, limits, clock);
+  select queue_id, j.id, 0::bigint, _priority_of(j.lane_id), coalesce(previous.since, clock), (
+    select greatest(max(w.paused_until), max(w.fits_at), clock)
+    from _limit_waits(queue_id, limits, refused_id, previous.since, clock) w)
+  into place
+  from job j where j.id = refused_id;
+  -- An idle consumer polls, and usually finds the same job and nearly the same time.
+  if ((place.job_id, place.priority) = (previous.job_id, previous.priority) and place.fits_at
+    between previous.fits_at and previous.fits_at + case when isfinite(place.fits_at)
+      then least((place.fits_at - clock) / 10, _place_timeout() / 2) else '0' end) is not true
+  then
+    cost := (select j.headers -> 'cost' from job j where j.id = refused_id);
+    for i in 1..cardinality(limits) loop
+      place.cost := _job_cost(cost, limits[i]);
+      perform _append_limit_usage(limits[i], 0, queue_id, place, clock);
+    end loop;
+  end if;
+end
+$$;
+
+create or replace function _check_costs(queue_id bigint, headers jsonb[], is_batch boolean)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  invalid record;
+begin
+  select u.ordinal, e.key, e.value, _is_number_between(e.value, 0, _max_cost(), true) as is_cost
+  into invalid
+  from unnest(headers) with ordinality u (headers, ordinal)
+  cross join lateral (select u.headers -> 'cost') c (cost)
+  cross join lateral (
+    select x.key, x.value
+    from jsonb_each(case jsonb_typeof(c.cost) when 'object' then c.cost end) x
+    union all
+    select null, c.cost where jsonb_typeof(c.cost) not in ('object', 'null')
+  ) e
+  where exists (select from _queue_limits(queue_id))
+    and not (_is_number_between(e.value, 0, _max_cost(), whole => true)
+      and exists (select from named_limit l where l.name = e.key offset 0))
+  limit 1;
+  if not found then
+    return;
+  end if;
+  raise exception '%', case when invalid.key is not null and invalid.is_cost then 'no such limit'
+    else 'the header cost is not valid' end
+    using errcode = '22023', datatype = case when is_batch then invalid.ordinal::text else '' end,
+      detail = concat_ws(': ', case when is_batch then 'item ' || invalid.ordinal end,
+        'the cost of limit "' || left(invalid.key, 200) || '"', left(invalid.value::text, 50)),
+      hint = format('The header is an object that maps the names of limits to integers from 0 to '
+        '%s. The view named_limits lists the limits.', _max_cost());
+end
+$$;
+
+create or replace function _check_limit_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  -- Claims add their costs to the sum, which must remain a bigint.
+  max_sum constant bigint := 1000 * _max_cost();
+  given constant limit_usage := jsonb_populate_record(null::limit_usage, fields);
+begin
+  perform jsonb_populate_record(null::named_limit, fields),
+    _checked_pause_end((fields ->> 'paused_until')::timestamptz, null, _now());
+  if given.costs <> '{}' and (array_ndims(given.costs) = 1 and 0 <= all (given.costs)
+    and (select sum(n) from unnest(given.costs) n) <= max_sum) is not true
+  then
+    raise exception 'field "costs" must be a list of integers that are not negative'
+      using errcode = '22023', detail = format('Their sum can be at most %s.', max_sum);
+  elsif cardinality(given.started_at) is distinct from cardinality(given.costs)
+    or given.started_at <> array(
+      select u.at from unnest(given.started_at) u (at) where isfinite(u.at) order by u.at)
+  then
+    raise exception 'field "started_at" must have one ascending time for each of "costs"'
+      using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_restored_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held record;
+begin
+  for held in
+    with recursive tree (id, branch) as (
+      select job_id, null::bigint
+      union
+      select l.on_id, coalesce(t.branch, l.on_id)
+      from tree t, lateral (
+        select x.on_id from link x where x.job_id = t.id and x.child and x.outcome is null offset 0
+      ) l
+    )
+    select t.id, t.branch, j.waits_for, l.error = _with_parent_mark() as for_child
+    from tree t
+    cross join lateral (
+      select x.run_at, x.turn, x.waits_for from job x where x.id = t.id offset 0
+    ) j
+    left join lateral (
+      select x.error from link x where x.job_id = t.id and -x.on_id = -j.waits_for offset 0
+    ) l on true
+    where j.run_at = 'infinity' and _is_parked(j.turn) is not true
+  loop
+    continue when case when held.for_child then _child_obstacle(held.waits_for) is null
+      else held.branch is not null end;
+    update job j set turn = _turn_queued(), waits_for = held.branch
+    where j.id = job_id and _is_parked(j.turn) and held.branch is not null;
+    return format('job %s: %s', job_id, case when held.waits_for is null
+      then 'it was suspended before, or a release before 0014 cancelled it and kept no links'
+      else split_part(_failure_of(held.id, held.waits_for), e'\n', 1) end);
+  end loop;
+  return null;
+end
+$$;
+
+create or replace function _checked_definition(
+  definition jsonb,
+  out given schedule,
+  out options jsonb
+)
+language plpgsql
 volatile
 set search_path from current
 as $$
-  select i.inhrelid::regclass
-  from pg_inherits i
-  where i.inhparent = 'done_job_legacy'::regclass
-    and pg_relation_size(i.inhrelid) = 0
-    and not _is_subscriber()
+declare
+  arguments constant jsonb :=
+    to_jsonb(jsonb_populate_record(given, '{}')) - _schedule_state_columns();
+  unknown constant text := (
+    select min(k) from jsonb_object_keys(definition - 'options') k where not arguments <question mark> k);
+  checked record;
+begin
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  end if;
+  given := jsonb_populate_record(given, definition);
+  -- A payload can be JSON's null.
+  given.payload := coalesce(definition -> 'payload', '{}');
+  checked := _checked_schedule(given, coalesce(nullif(definition -> 'options', 'null'), '{}'));
+  given := checked.given;
+  options := checked.options;
+end
 $$;
 
-create or replace function _evaluate_deps(ids bigint[])
+create or replace function _checked_schedule(inout given schedule, inout options jsonb)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(given.queue);
+  clock constant timestamptz := _now();
+  retries record;
+begin
+  perform _check_schedule(given.name, given.misfire, given.misfire_window, given.overlap);
+  perform _check_times(given.cron, given.every, given.timezone);
+  perform _check_run_options(
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter);
+  if options ->> 'retry_for' is not null then
+    retries := _retry_settings(
+      options, coalesce(given.expires_in, target.expires_in), given.max_attempts,
+      given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
+      given.retry_jitter);
+    given.max_attempts := retries.max_attempts;
+    given.retry_backoff := retries.retry_backoff;
+    given.retry_factor := retries.retry_factor;
+    given.retry_delay := retries.retry_delay;
+    given.retry_max_delay := retries.retry_max_delay;
+    given.retry_jitter := retries.retry_jitter;
+    options := options - 'retry_for';
+  end if;
+  given.priority := coalesce(given.priority, 0);
+  perform _check_job(target, given.payload, _tick_headers(given.headers, given.name, clock),
+    given.priority, null, null);
+  perform _check_group(given.group_key);
+  perform _check_dedup(given.dedup_key, null, null, null, timed => false);
+  if target.policy <> 'standard' then
+    perform _apply_policy(target, null, null, given.dedup_key, given.group_key);
+  end if;
+  perform _apply_job_options(target, options);
+  if jsonb_strip_nulls(options) <question mark>| '{external_id,dedup_aligned,dedup_offset}' then
+    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
+      using errcode = '22023';
+  end if;
+  options := nullif(jsonb_strip_nulls(options), '{}');
+
+  if _fixed_interval(given.every) is distinct from (
+    select s.every from schedule s where s.name = given.name)
+  then
+    perform _check_period('every', given.every);
+  elsif _has_months(given.every) then
+    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
+    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar',
+      given.name
+      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  end if;
+  given.times := _parse_cron(given.cron);
+  given.every := _fixed_interval(given.every);
+  given.timezone := case when given.cron is not null then coalesce(given.timezone, 'UTC') end;
+  given.misfire_window := _misfire_window(given.misfire, _fixed_interval(given.misfire_window));
+  given.misfire := coalesce(given.misfire, 'one');
+  given.overlap := coalesce(given.overlap, 'allow');
+  given.visibility_timeout := _fixed_interval(given.visibility_timeout);
+  given.expires_in := _fixed_interval(given.expires_in);
+  given.retry_delay := _fixed_interval(given.retry_delay);
+  given.retry_max_delay := _fixed_interval(given.retry_max_delay);
+  perform _check_schedule_runs(given, clock);
+end
+$$;
+
+create or replace function _child_obstacle(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+begin
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now();
+  if not found then
+    return 'gone';
+  end if;
+  return coalesce(_restore_obstacle(ended, array[ended.parent_id]),
+    case when _is_key_held(ended.queue_id, ended.dedup_key) then 'duplicate' end);
+end
+$$;
+
+create or replace function _choose_within_limits(
+  target queue,
+  limits text[],
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  write_limit bigint,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[],
+  out refused_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  place constant limit_place := _own_place(target.id, limits, _now());
+  -- This is empty for a queue without groups.
+  cursors constant group_cursor[] := array(select c from _group_cursors(target.id) c);
+  -- While the queue waits, one job is enough to find out whether anything has changed.
+  size integer := case when place.fits_at > _now() then 1 else n end;
+  chosen record;
+  fit record;
+  is_final boolean;
+begin
+  loop
+    chosen := _choose_candidates(
+      target, size, max_bytes, linked, together, round, write_limit, use_round_robin);
+    if cardinality(chosen.free) > 0 then
+      chosen.candidates := _merge_candidates(chosen.free, chosen.candidates);
+    end if;
+    fit := _admit_candidates(target.id, limits, chosen.candidates, size, place.since, chosen.clock);
+
+    if fit.refused_id is null then
+      -- The selection fits. If it was the single job of a waiting queue, more may fit.
+      is_final := size = n or refused_id is not null or fit.ids is null;
+      size := n;
+    else
+      -- The first part of the selection is correct if the jobs have no groups, or form one batch.
+      refused_id := fit.refused_id;
+      is_final := size = 1 or together or cursors = '{}';
+      size := case size when n then greatest(cardinality(fit.admitted), 1) else 1 end;
+    end if;
+    -- Groups that have started no job keep their turn.
+    if not is_final or fit.refused_id is not null and fit.ids is null then
+      perform _move_group_cursor(c.lane_id, c.step + 1, saved.group_key)
+      from _group_cursors(target.id) c
+      join unnest(cursors) saved on saved.lane_id = c.lane_id and saved.group_key <> c.group_key;
+    end if;
+    exit when is_final;
+  end loop;
+
+  use_round_robin := chosen.use_round_robin;
+  free := '{}';
+  candidates := fit.admitted;
+  clock := chosen.clock;
+  skipped_jobs := chosen.skipped_jobs;
+  reached_target := chosen.reached_target;
+  jobs_may_remain := chosen.jobs_may_remain;
+  states := chosen.states;
+  ids := fit.ids;
+  keys := fit.keys;
+end
+$$;
+
+create or replace function _dead_letter_exhausted(job_ids bigint[])
 returns bigint
 language plpgsql
 volatile
@@ -38753,413 +37989,1624 @@ set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
-  free bigint;
-  early bigint;
-  dependent record;
-  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
-  locked constant bigint[] := array(
-    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
-  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+  crashed record;
+  total bigint := 0::bigint;
 begin
-  perform _park_dependents(locked);
-  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
-  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
-    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
-    perform _apply_on_dead(array[dependent.id]);
-    exit when _writes_left() = 0;
+  select array_agg(u.id order by u.id) as ids, array_agg(e.error order by u.id) as errors
+  into crashed
+  from unnest(job_ids) u (id), _max_crashes_error(u.id) e (error)
+  where e.error is not null;
+  for i in 1..coalesce(cardinality(crashed.ids), 0) loop
+    -- The job's own worker is gone, so only the caller can log this death.
+    raise warning 'dead-lettering job %', crashed.ids[i]
+      using errcode = '01JQ1', detail = crashed.errors[i];
   end loop;
-  update job j
-  set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
-  where j.id = any (locked)
-    and not _is_parked(j.turn)
-    and j.run_at < 'infinity'
-    and j.lease_until is null
-    and not _has_unmet_deps(j.id, j.on_dead);
-  get diagnostics free = row_count;
-  update job j
-  set turn = case when j.group_key is not null then j.turn end, children = 0
-  where j.id = any (locked)
-    and j.run_at <= clock
-    and j.lease_until is null
-    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
-      select bool_and(l.child)
-      from link l
-      cross join lateral (select from job x where x.id = l.on_id offset 0) x
-      where l.job_id = j.id and l.outcome is null) end;
-  get diagnostics early = row_count;
-  -- A job whose prerequisites are all locked remains unevaluated.
-  perform _record_progress(queue_id)
-  where cardinality(locked) > (
-    select count(*) from job j
-    where j.id = any (locked)
-      and j.run_at <> 'infinity'
-      and _needs_evaluation(j.linked, j.children));
-  return free + early;
-end
-$$;
-
-create or replace function _evaluate_group_heads(target queue, groups text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  tail constant timestamptz := _queue_tail(target.id, clock);
-  evaluated bigint[];
-  candidates bigint[];
-begin
-  for round in 1..10 loop
-    candidates := array(
-      select x.id
-      from unnest(groups) g (key)
-      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
-        state (turn, since)
-      cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = state.turn
-          and j.turn <> _turn_holds_slot()
-          and coalesce(j.resume_at, j.run_at) >= state.since
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
-        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
-      ) x
-      where x.unevaluated
-      limit _writes_left());
-    exit when candidates in ('{}', evaluated);
-    perform _evaluate_deps(candidates);
-    evaluated := candidates;
-  end loop;
-end
-$$;
-
-create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  max_reach constant integer := 1000;
-  clock timestamptz := _now();
-  reach bigint := n::bigint + 10;
-  candidates bigint[];
-  ready bigint;
-  unparked boolean := false;
-begin
-  if _pending_link_flags() is not null then
-    perform _flag_linked(_pending_link_flags());
+  if crashed.ids is not null then
+    total := _dead_letter_jobs(crashed.ids, 'max crashes reached', crashed.errors);
+    -- Those deaths can also have ended relatives of the jobs.
+    job_ids := array(select j.id from job j where j.id = any (job_ids) order by j.id);
   end if;
-  perform _reserve_writes(n);
-  loop
-    -- The jobs are in the order of a claim, because the budget may cover only the first.
-    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
-      count(*) filter (where not r.unevaluated)
-    into candidates, ready
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
-        and _last_lane(_evaluate_lane_heads.queue_id)
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.run_at,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
-      limit reach
-    ) r;
-    if candidates is not null then
-      ready := ready + _evaluate_deps(candidates);
-    end if;
-    exit when ready >= n or _writes_left() = 0;
-    if candidates is not null and reach < max_reach then
-      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
-      -- make the worker sleep.
-      reach := least(10 * reach, max_reach);
-    else
-      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
-      -- needs a new time.
-      exit when unparked or not _unpark_for_claim(queue_id);
-      unparked := true;
-      perform _reserve_writes(n);
-      clock := _now();
-    end if;
-  end loop;
+  if job_ids <> '{}' then
+    total := total + _dead_letter_jobs(job_ids, 'max attempts exceeded', _expiry_errors(job_ids));
+  end if;
+  return total;
 end
 $$;
 
-create or replace function _group_can_start(target queue, key text, tail timestamptz)
+create or replace function _declare_definition(definition jsonb, application text, queues text[])
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  name constant text collate "C" := definition ->> 'name';
+  declared declared_schedule;
+  clock timestamptz;
+  stored schedule_definition;
+  workers record;
+  outcome text;
+begin
+  -- A name that is too long would not fit into an index.
+  perform _check_schedule(name, null, null, null);
+  perform from declared_schedule d where d.schedule = name for update;
+  if not found then
+    -- As in _delete_schedule, a lock on the schedule must precede those on its definitions.
+    perform from schedule s where s.name = name for update;
+  end if;
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = name;
+  clock := _now();
+  stored := _store_definition(definition, application, queues, clock);
+
+  -- 1. Compare it with the definitions of the live workers.
+  select bool_or(w.seen = stored.seen) as agree, bool_or(w.seen <> stored.seen) as differ,
+    bool_or(w.seen > stored.seen) as have_later,
+    bool_or(w.seen <> stored.seen
+      and not _is_same_service(application, queues, w.application, w.queues)) as conflict,
+    min(w.application) filter (where w.seen <> stored.seen and w.application <> application)
+      as other_application
+  into workers
+  from _schedule_declarers(name, clock) w;
+  -- The service that had it first may only now have got a name, and then its queues identify it.
+  if workers.other_application is not null and not coalesce(
+    application = declared.first_application, queues collate "C" && _queues_of_service(declared),
+    false)
+  then
+    raise exception 'schedule "%" belongs to application "%"', name, workers.other_application
+      using errcode = 'JQ004',
+        detail = 'A live worker of that application declares it differently.',
+        hint = 'Give the schedule a name of its own. To move it, first remove it from the other '
+          'application.';
+  end if;
+
+  -- 2. Reports decide between workers, so a script changes nothing that they declare.
+  if workers.differ and declared.digest <> stored.digest then
+    perform _checked_definition(definition);
+    return case when workers.conflict then 'conflict'
+      when workers.have_later then 'superseded' else 'deferred' end;
+  end if;
+
+  -- 3. Otherwise the definition applies.
+  outcome := case
+    when not exists (select from schedule s where s.name = name) then 'created'
+    when declared.schedule is null then 'overwritten'
+    when declared.dormant_since is null and not _is_same_service(
+      application, queues, declared.application, _queues_of_service(declared)) then 'taken over'
+    else 'updated' end;
+  if not _apply_definition(declared, stored) then
+    outcome := 'unchanged';
+  end if;
+  -- Unless live workers declare it, it counts as a script's until a worker reports it.
+  if workers.agree is not true then
+    declared.schedule := name;
+    perform _set_declarer(declared, null,
+      case when declared.digest = stored.digest then declared.queues end, application);
+  end if;
+  return case when workers.conflict then 'conflict' else outcome end;
+end
+$$;
+
+create or replace function _delete_schedule(schedule_name text)
 returns boolean
 language plpgsql
 volatile
 set search_path from current
+as $$
+declare
+  existed boolean;
+begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
+  delete from schedule s where s.name = schedule_name collate "C";
+  existed := found;
+  if existed then
+    delete from schedule_option o where o.schedule = schedule_name collate "C";
+    delete from schedule_definition f where f.schedule = schedule_name collate "C";
+  end if;
+  return existed;
+end
+$$;
+
+create or replace function _due_in_lane(
+  lane bigint,
+  since timestamptz,
+  since_id bigint,
+  clock timestamptz
+)
+returns table (
+  ctid tid,
+  id bigint,
+  run_at timestamptz,
+  token bigint,
+  lease_until timestamptz,
+  expires_at timestamptz,
+  attempt integer,
+  group_key text,
+  turn smallint,
+  bytes integer,
+  ready boolean,
+  unevaluated boolean
+)
+language sql
+stable
+as $$
+  select j.ctid, j.id, j.run_at, j.token, j.lease_until, j.expires_at, j.attempt, j.group_key,
+    j.turn, _payload_bytes(j.payload, j.headers),
+    j.lease_until is null and (j.expires_at is null or j.expires_at > clock),
+    j.turn is not null and _needs_evaluation(j.linked, j.children)
+  from job j
+  where j.lane_id = lane
+    and j.lane_id > 0  -- The predicate of the index job_claim.
+    and (j.run_at, j.id) >= (coalesce(since, '-infinity'), coalesce(since_id, 0))
+    and j.run_at <= clock
+  order by j.run_at, j.id
+$$;
+
+create or replace function _end_leases(
+  ids bigint[],
+  delays interval[],
+  errors text[],
+  refunded bigint[],
+  expired boolean default false
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  clock timestamptz := _now();
-  can_start boolean := false;
+  -- Claims do not scan below the watermark, so even a job without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  ended bigint[];
+  woken_parents bigint[];
+  yielding bigint[];
+  queue_ids bigint[];
 begin
-  if target.group_limit < unlimited() and exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (h.lease_until is not null or h.run_at > clock)
-      offset target.group_limit - 1)
-    or exists (
-      select from dead_job d
-      where d.queue_id = target.id and d.group_key = key and d.blocks
-      offset 0)
-  then
-    return false;
-  end if;
-  perform _evaluate_group_heads(target, array[key]);
-  begin
-    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
-      clock := _now();
-      can_start := '{}' <> _try_lock_ready(
-        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+  with updated as (
+    update job j
+    set lease_until = null,
+      worker = null,
+      -- The token is not refunded, because a fencing token must never decrease.
+      attempt = j.attempt - _is_in_sorted(j.id, refunded)::integer,
+      last_error = coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error),
+      run_at = _batch_clock(stamp) + coalesce(_fixed_interval(delays[width_bucket(j.id, ids)]), (
+        select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
+          j.retry_max_delay, j.retry_jitter, q)
+        from queue q where q.version = j.settings)),
+      -- A job in a group keeps its position and its slot, except as below.
+      resume_at = case when j.group_key is not null then _group_position(j) end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
+      -- Jobs of its group may be parked behind a recovered job.
+      awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
+    where j.id = any (ids)
+    returning j.id, j.children, j.lane_id,
+      j.group_key is not null and (j.run_at > _now() or j.awaited) as may_yield
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.may_yield),
+    array_agg(_queue_of(u.lane_id)) filter (where u.may_yield)
+  into ended, woken_parents, yielding, queue_ids
+  from updated u;
+
+  -- A tenant has no order to protect, so its other jobs run during a delay. Without one, a parked
+  -- job may have a higher priority.
+  if yielding is not null then
+    -- This test costs sequences half as much as the call.
+    if exists (
+      select from queue q where q.id = any (queue_ids) and q.current and q.group_limit > 1
+      union all
+      select from group_setting s where s.queue_id = any (queue_ids))
+    then
+      perform _free_tenant_slots(yielding);
     end if;
-    -- Only a rollback releases the locks.
-    raise exception 'the test of the group has ended' using errcode = 'JQ004';
-  exception when sqlstate 'JQ004' then
-    return can_start;
+  end if;
+
+  -- A parent that a wait woke early has children = 0. If its children have ended since, the next
+  -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
+  -- by expiry, that is left to the job's ack, which makes it run again (_requeue_parents).
+  if woken_parents is not null then
+    update job j
+    set children = null, turn = coalesce(j.turn, _turn_queued())
+    where j.id = any (woken_parents)
+      and (not expired or _is_in_sorted(j.id, refunded))
+      and exists (select from link l where l.job_id = j.id and l.child offset 0)
+      and not exists (select from link l where l.job_id = j.id and l.outcome is null offset 0);
+  end if;
+  return ended;
+end
+$$;
+
+create or replace function _enqueue_request(
+  queue text,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target queue := _find_queue(queue);
+  result record;
+begin
+  if request.options <> '{}' then
+    target := _apply_job_options(target, request.options);
+  end if;
+  result := _add_job(target, _complete_request(target, request));
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
+create or replace function _expire_dormant_schedules(n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  expired text;
+begin
+  for expired in
+    -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
+    select s.name
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.dormant_since < _now() - interval '30 days' and not s.paused
+    limit n
+    for update skip locked
+  loop
+    perform _delete_schedule(expired);
+  end loop;
+end
+$$;
+
+create or replace function _explain_named_limits(queue_id bigint, job_id bigint, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  limits constant text[] := (select * from _queue_limits(queue_id));
+  place limit_place;
+  next_id bigint;
+begin
+  if limits is null then
+    return;
+  end if;
+  place := _own_place(queue_id, limits, clock);
+  next_id := coalesce(place.job_id, job_id);
+  return query
+  select v.reason, format('limit "%s" of %s per %s %s', w.name, w.amount, w.per, v.state),
+    v.blocking_job_id, nullif(v.until, 'infinity')
+  from _limit_waits(queue_id, limits, next_id, place.since, clock) w
+  cross join lateral (
+    values
+      ('limit paused', 'is paused', null, w.paused_until),
+      ('named limit',
+        format('has no room for job %s, which costs %s: %s is used', next_id, w.cost, w.used)
+          || case when w.reserved > 0 then format(', and other queues wait for %s', w.reserved)
+            else '' end,
+        nullif(next_id, job_id), w.fits_at)
+  ) v (reason, state, blocking_job_id, until)
+  where v.until > clock
+  order by v.until desc, w.name;
+end
+$$;
+
+create or replace function _first_parked(queue_id bigint, key text, n bigint, clock timestamptz)
+returns table (id bigint, lane_id bigint, group_position timestamptz)
+language sql
+stable
+as $$
+  (
+    select w.id, w.lane_id, w.group_position
+    from _waiting_in_group(queue_id, key, _turn_parked_group(), null, 'infinity') w
+    where w.expires_at is null or w.expires_at > clock
+    limit n
+  )
+  union
+  (
+    select r.job_id, r.lane_id, r.group_position
+    from (
+      select * from parked_rank p
+      where p.queue_id = _first_parked.queue_id and p.group_key = key
+      order by p.lane_id desc, p.group_position, p.job_id
+      limit n + 100
+    ) r
+    cross join lateral (
+      select j.turn, j.lane_id, j.resume_at, j.expires_at, j.group_key
+      from job j where j.id = r.job_id
+      offset 0
+    ) j
+    where (j.turn, j.lane_id, j.resume_at, j.group_key)
+        = (_turn_parked_group(), r.lane_id, r.group_position, r.group_key)
+      and (j.expires_at is null or j.expires_at > clock)
+    limit n
+  )
+  order by lane_id desc, group_position, id
+  limit n
+$$;
+
+create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if of_group then
+    delete from group_throttle t
+    using job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id) and t.group_key = j.group_key;
+  else
+    -- The row stays, because it also has the usage of max_running.
+    update throttle t
+    set counted_until = '{}', counted = '{}'
+    from job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+    delete from limit_usage u
+    where u.name = any ((
+      select l.names from job j, _queue_limits(_queue_of(j.lane_id)) l (names) where j.id = job_id
+    )::text[]);
+  end if;
+end
+$$;
+
+create or replace function _free_tenant_slots(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  holders constant bigint[] := array(
+    select j.id from job j
+    where j.id = any (ids)
+      and case when j.turn = _turn_holds_slot() and j.lease_until is null
+        and j.group_key is not null
+        then (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) end
+    for no key update skip locked);
+  items loose_end[];
+begin
+  if holders = '{}' then
+    return;
+  end if;
+  with freed as (
+    update job j
+    set turn = case when j.run_at > clock then _turn_queued() else _turn_unparked() end,
+      resume_at = case when j.run_at <= clock then _group_position(j) end
+    where j.id = any (holders)
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+  )
+  select array_agg(f.item) into items from freed f where (f.item).awaited;
+  if items is not null then
+    perform _unpark_group_jobs(items);
+  end if;
+end
+$$;
+
+create or replace function _frequent_attempts()
+returns integer
+language sql
+immutable
+return 5;
+
+create or replace function _group_cursors(queue_id bigint)
+returns setof group_cursor
+language sql
+stable
+as $$
+  select l.id, c.step, c.writer, coalesce(c.group_key, '')
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id) and i.ordered
+  ) l
+  left join lateral (
+    select * from group_cursor x where x.lane_id = l.id order by x.step desc, x.writer desc limit 1
+  ) c on true
+$$;
+
+create or replace function _has_rate(queue text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_groups constant integer := 1000;
+begin
+  return _is_queue_pattern(queue) or exists (
+    select from queue q
+    where q.name = _has_rate.queue collate "C" and q.current
+      and (q.rate_limit is not null
+        or exists (select from _queue_limits(q.id))
+        or exists (
+          select from queue_option o
+          where o.queue_id = q.id and o.name = 'group_rate_limit'
+            and o.value::integer < unlimited()
+          offset 0)
+        or (
+          select count(*) = max_groups or bool_or(s.rate_limit < unlimited())
+          from (select g.rate_limit from group_setting g where g.queue_id = q.id limit max_groups) s
+        )));
+end
+$$;
+
+create or replace function _holders_in_group(queue_id bigint, key text, tail timestamptz)
+returns table (
+  ctid tid,
+  id bigint,
+  group_position timestamptz,
+  lane_id bigint,
+  run_at timestamptz,
+  lease_until timestamptz,
+  started boolean,
+  unevaluated boolean
+)
+language sql
+stable
+as $$
+  select j.ctid, j.id, _group_position(j), j.lane_id, j.run_at, j.lease_until,
+    _has_started(j.token), _needs_evaluation(j.linked, j.children)
+  from job j
+  where _queue_of(j.lane_id) = queue_id
+    and j.group_key = key
+    and j.turn = _turn_holds_slot()
+    and j.run_at >= tail
+$$;
+
+create or replace function _holding_limits(target queue, clock timestamptz)
+returns table (reason text, detail text, remedy text, is_cause boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  has_free_worker boolean;
+  lately timestamptz;
+  share constant numeric := 0.8;
+  state throttle;
+begin
+  if _is_paused(target.id, target.paused) then
+    return query select 'paused', 'the queue is paused',
+      'If the reason for that has ended, call resume_queue.', true;
+  end if;
+  if coalesce(target.max_running, target.rate_limit) is null
+    and not exists (select from _queue_limits(target.id))
+    and not (select * from _has_group_limits(target.id))
+  then
+    return;
+  end if;
+  has_free_worker := exists (
+    select from workers w
+    where w.state = 'live' and w.running < w.concurrency and _serves_queue(w.queues, target.name));
+  lately := clock - case when has_free_worker then interval '5 seconds' else '1 second' end;
+
+  return query
+  select v.reason, format('limit "%s" of %s per %s %s', n.name, l.amount, l.per, v.state)
+    collate "default", v.remedy, true
+  from _queue_limits(target.id) u (names)
+  cross join unnest(u.names) n (name)
+  cross join lateral _limit_state(n.name, lately) l
+  cross join lateral (
+    select 'limit paused', 'is paused',
+      'If the reason for that has ended, resume it with pause_limit.'
+    where l.paused_until > clock
+    union all
+    select 'named limit', 'is reached', 'Raise the limit with set_limit, or enqueue fewer jobs.'
+    -- An expensive job can wait in line while much of the limit is unused.
+    where l.used >= share * l.amount or (
+      select l.used + sum(p.cost) > l.amount and bool_or(p.queue_id = target.id)
+      from unnest(l.line) p)
+    limit 1
+  ) v (reason, state, remedy)
+  order by v.reason, n.name;
+
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+    return query
+    select 'rate limit',
+      format('the rate_limit of %s per %s is reached', target.rate_limit, target.rate_interval),
+      'Raise the limit with alter_queue, or enqueue fewer jobs.', true
+    from _last_excess_start(
+      state.counted_until, state.counted, ceil(share * target.rate_limit)::bigint - 1) e (until)
+    where e.until + coalesce(target.rate_interval - state.counted_for, '0') > lately
+    union all
+    select 'max running', format('the max_running of %s is reached', target.max_running),
+      'Raise the limit with alter_queue, or enqueue fewer jobs.', true
+    where exists (select from _explain_limits(target, clock) e where e.reason = 'max running')
+      -- The last claim reached the limit, and a consumer is about to replace the job that ended.
+      or cardinality(state.job_ids) >= target.max_running and (has_free_worker or exists (
+        select from mark m
+        where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+          and m.busy and m.made_at > lately));
+  end if;
+
+  if (select * from _has_group_limits(target.id)) then
+    return query
+    with waiting as (
+      select j.key, min(j.since) as since
+      from (
+        select d.group_key, d.run_at
+        from _queue_lanes(target.id, clock) l
+        cross join _first_jobs(l.id, l.tail, clock, _lane_sample_size()) d
+        where d.lease_until is null
+        union all
+        select p.group_key, null
+        from (
+          select * from postponed_job x where x.queue_id = target.id
+          order by x.group_key, x.run_at, x.job_id
+          limit _lane_sample_size()
+        ) p
+        -- The row of a postponed job can outlast the job.
+        where exists (
+          select from job x
+          where x.id = p.job_id and x.run_at = p.run_at and x.lease_until is null offset 0)
+      ) j (key, since)
+      group by j.key
+    ), judged as (
+      select w.key, w.since, l.rate_limit, l.rate_interval, l.paused_until > clock as paused,
+        w.key is not null and l.paused_until is null
+          and l.allowance <= (1 - share) * l.rate_limit as reached,
+        -- The jobs of a group that is held at this moment are not ready.
+        row_number() over (order by n.held_until is not null and w.key is not null, w.since) = 1
+          as is_oldest
+      from waiting w
+      cross join lateral _group_limits(target, w.key, lately) l
+      cross join lateral _group_limits(target, w.key, clock) n
+    )
+    select case when g.paused then 'group paused' else 'group rate limit' end,
+      concat(
+        case when g.paused then format('group "%s" is paused', left(g.key, 200))
+          else format('the rate of %s per %s of group "%s" is reached',
+            g.rate_limit, g.rate_interval, left(g.key, 200)) end,
+        ' (' || nullif(count(*) over (partition by g.paused is true), 1) || ' or more groups)'
+      ) collate "default",
+      case when g.paused then 'If the reason for that has ended, call resume_group.'
+        else 'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.' end,
+      g.is_oldest
+    from judged g
+    where g.paused or g.reached
+    order by g.is_oldest desc, g.since, g.key
+    limit 1;
+  end if;
+end
+$$;
+
+create or replace function _idle_capacity(option jsonb, queues text[])
+returns integer[]
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  -- The text of a JSON array has exactly this form, and the pattern excludes overflows.
+  if option::text ~ '^[[]([0-9]{1,9}(, [0-9]{1,9})*)<question mark>]$' then
+    if jsonb_array_length(option) = cardinality(queues) then
+      return translate(option::text, '[]', '{}')::integer[];
+    end if;
+  end if;
+  raise exception 'idle_capacity must have an integer from 0 to 999999999 for each queue'
+    using errcode = '22023', detail = format('queues has %s elements', cardinality(queues));
+end
+$$;
+
+create or replace function _import_limits()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  given record;
+  given_line bigint;
+begin
+  for given in
+    select l.line, r.name, r.amount, r.per, u.started_at, u.costs,
+      (l.fields ->> 'paused_until')::timestamptz as until
+    from import_line l, jsonb_populate_record(null::named_limit, l.fields) r,
+      jsonb_populate_record(null::limit_usage, l.fields) u
+    where l.type = 'named_limit'
+    order by r.name
+  loop
+    given_line := given.line;
+    continue when not create_limit(given.name, given.amount, given.per);
+    insert into limit_pause select given.name, given.until where given.until > clock;
+    continue when given.costs is null;
+    perform pg_advisory_xact_lock(_named_limit_lock_key(given.name));
+    -- drop_limit can leave a row of an earlier limit with this name.
+    delete from limit_usage u where u.name = given.name;
+    insert into limit_usage (name, seq, started_at, costs)
+    select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
+      given.costs;
+  end loop;
+exception when invalid_parameter_value then
+  declare
+    detail text;
+    hint text;
+  begin
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception 'line %: %', given_line, sqlerrm
+      using errcode = '22023', detail = detail, hint = hint;
   end;
 end
 $$;
 
-create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and m.busy
-  ) or exists (
-    select
-    from (
-      select t.counted_until from throttle t where t.queue_id = target.id
-      order by t.seq desc limit 1
-    ) latest
-    where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since - interval '5 minutes'
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock)
-$$;
-
-create or replace function _earlier_version(
-  application text,
-  queues text[],
-  names text[],
-  out digest bytea,
-  out schedules text[]
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-#variable_conflict use_variable
-begin
-  with recursive lists as (
-    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
-      d.replaced_at is null as in_force
-    from schedule_declaration d
-    where d.application = application collate "C"
-      and coalesce(d.queues && queues collate "C", true)
-  ),
-  earlier as (
-    select l.digest, l.schedules
-    from lists l
-    where l.in_force and l.schedules && names collate "C"
-    order by (select count(*) from unnest(l.schedules) s where s = any (names collate "C")) desc,
-      cardinality(l.schedules), l.digest
-    limit 1
-  ),
-  related (name) as (
-    select unnest(names collate "C" || (select e.schedules from earlier e))
-    union
-    select unnest(l.schedules)
-    from related r
-    join lists l on not l.in_force and r.name = any (l.schedules)
-  )
-  select (select e.digest from earlier e), array(
-    select unnest(e.schedules) from earlier e
-    union
-    select o.schedule
-    from related r
-    join schedule_owner o on o.schedule = r.name and o.state = 'undeclared'
-    except
-    select unnest(l.schedules)
-    from lists l
-    where l.in_force and l.digest not in (select e.digest from earlier e))
-  into digest, schedules;
-end
-$$;
-
-create or replace function _enforce_group_limits(
-  target queue,
-  states group_state[],
-  started text[],
-  clock timestamptz,
-  out limits_moved_jobs boolean,
-  out backlog_hides_groups boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  held text[];
-  others text[];
-  free loose_end[];
-  key text;
-  share integer;
-begin
-  limits_moved_jobs := false;
-  backlog_hides_groups := false;
-  -- test point: record group starts
-  with state as materialized (
-    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
-      cardinality(l.starts) as last,
-      l.started_at[cardinality(l.starts)] >= date_bin(
-        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
-    from unnest(states) l
-  ), superseded as (
-    delete from group_throttle t
-    where t.ctid = any (array(
-      select x.ctid from group_throttle x
-      where x.ctid = any (array(select s.usage from state s where s.n > 0))
-      for update skip locked))
-  ), recorded as (
-    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
-    select target.id, s.group_key,
-      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
-      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
-        else s.started_at || clock end,
-      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
-        else s.starts || s.n end
-    from state s
-    where s.n > 0 and s.rate_limit is not null
-  )
-  select array_agg(s.group_key) filter (where s.allowance <= s.n),
-    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
-  into held, others
-  from state s
-  where s.n = 0 or s.slots > 1;
-
-  if others is not null then
-    select array_agg(_slot_item(target.id, g.key)) into free
-    from unnest(others) g (key)
-    where case when (select * from _has_parked_jobs(target.id, g.key))
-      then _free_slots(target, g.key) > 0 end;
-  end if;
-  foreach key in array coalesce(held, '{}') loop
-    if _writes_left() > 0 then
-      share := greatest(1000 / cardinality(held), 20);
-    else
-      -- A group that started no job is still in its lane, where the next claim finds it. The others
-      -- need a postponed job now.
-      continue when limits_moved_jobs and (key = any (started)) is not true;
-      share := 1;
-    end if;
-    if _hold_group(target, key, share) then
-      limits_moved_jobs := true;
-      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
-    elsif key = any (started) then
-      -- The limits may have been lifted since the claim read them.
-      free := free || _slot_item(target.id, key);
-    end if;
-  end loop;
-  if free is not null and _unpark_group_jobs(free) > 0 then
-    limits_moved_jobs := true;
-  end if;
-end
-$$;
-
-create or replace function _has_given_retry_limit(version bigint)
+create or replace function _is_live_declarer(instance text, clock timestamptz)
 returns boolean
 language plpgsql
 stable
 set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule_report r
+    where r.instance = _is_live_declarer.instance collate "C" and r.silent_at > clock);
+end
+$$;
+
+create or replace function _is_of_service(
+  declared declared_schedule,
+  target text,
+  application text,
+  served text[]
+)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if declared.application is not null then
+    return declared.application is not distinct from application collate "C";
+  elsif _serves_queue(declared.queues, target) then
+    return _serves_queue(served, target);
+  end if;
+  return exists (select from unnest(declared.queues) q where _serves_queue(served, q));
+end
+$$;
+
+create or replace function _is_same_service(
+  application text,
+  queues text[],
+  other_application text,
+  other_queues text[]
+)
+returns boolean
+language sql
+immutable
+return coalesce(
+  application collate "C" = other_application, queues collate "C" && other_queues, true);
+
+create or replace function _is_tenant(queue_id bigint, key text)
+returns setof boolean
+language sql
+stable
+as $$
+  select 1 < coalesce(
+    (select s.group_limit from group_setting s
+      where s.queue_id = _is_tenant.queue_id and s.group_key = key),
+    (select q.group_limit from queue q where q.id = _is_tenant.queue_id and q.current))
+$$;
+
+create or replace function _is_valid_place(place limit_place, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
+  return exists (
+      select from job j
+      where j.id = place.job_id and j.run_at <= clock and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock))
+    and exists (
+      select from queue q
+      where q.id = place.queue_id and q.current and not _is_paused(q.id, q.paused));
 end
 $$;
 
-create or replace function _limits_lock_key_0003(queue_id bigint)
+create or replace function _job_backoff(
+  attempt integer,
+  backoff text,
+  factor double precision,
+  delay interval,
+  max_delay interval,
+  jitter numrange,
+  settings queue
+)
+returns interval
+language sql
+volatile
+return _backoff(
+  attempt,
+  coalesce(backoff, settings.retry_backoff),
+  coalesce(factor, settings.retry_factor),
+  coalesce(delay, settings.retry_delay),
+  _max_retry_delay(delay, max_delay, settings),
+  coalesce(jitter, settings.retry_jitter));
+
+create or replace function _max_cost()
+returns bigint
+language sql
+immutable
+return 1000000000000000;
+
+create or replace function _job_cost(cost jsonb, name text)
+returns bigint
+language sql
+immutable
+return case when jsonb_typeof(cost -> name) = 'number' and cost -> name >= '0'
+  then least(ceil((cost -> name)::numeric), _max_cost())::bigint
+  else 1 end;
+
+create or replace function _lane_heads(queue_id bigint, clock timestamptz)
+returns table (id bigint, head timestamptz, head_id bigint, tail timestamptz)
+language sql
+stable
+as $$
+  select l.id, m.head, m.head_id, m.tail
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+    order by i.id desc
+  ) l
+  left join _watermark(l.id) m on m.head <= clock
+$$;
+
+create or replace function _last_attempt_error(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select e.error from job_error e
+    where e.job_id = _last_attempt_error.job_id
+    order by e.number desc
+    limit 1);
+end
+$$;
+
+create or replace function _last_excess_start(times timestamptz[], counts bigint[], allowed bigint)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select max(b.at)
+  from (
+    select c.at, sum(c.n) over (order by c.at desc) as total from unnest(times, counts) c (at, n)
+  ) b
+  where b.total > allowed
+$$;
+
+create or replace function _lease_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint,
+  limits text[] default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  refused_id bigint;
+  is_sequence boolean := false;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  -- The inlined test is cheap, and the function raises the error.
+  if not _is_read_committed() then
+    perform _require_read_committed('claiming from a queue with groups or limits');
+  end if;
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    if limits is null then
+      chosen := _choose_candidates(
+        target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+    else
+      chosen := _choose_within_limits(
+        target, limits, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+      refused_id := chosen.refused_id;
+    end if;
+
+    if together then
+      is_sequence := exists (
+        select from job j
+        where j.ctid = chosen.candidates[1]
+          and j.group_key is not null and not (select * from _is_tenant(target.id, j.group_key)));
+    end if;
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- The job of a sequence keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _lease_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_lease_in_rounds.visibility_timeout, target.id,
+              _lease_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_lease_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
+        j.lease_until, j.last_error, j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _lease_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else c.group_position end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _lease_in_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group and
+    -- priority, which can have a later run_at from an unpark or a retry. The batch of a sequence is
+    -- in order whatever the priorities.
+    window earlier_in_group as (
+      partition by c.group_key collate "C",
+        case when c.group_key is null then c.id when not is_sequence then c.lane_id end
+      order by c.group_position, c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      c.group_position, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Charge the named limits, and apply the pauses and rates of groups, if the queue has any.
+    if limits is not null then
+      perform _charge_limits(target.id, limits, chosen.ids, refused_id, chosen.clock);
+    end if;
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end
+      and refused_id is null;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+create or replace function _limit_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'info', 'unused limit', format('limit "%s"', l.name),
+    format('no queue uses the limit of %s per %s, so it holds no job', l.amount, l.per),
+    'Name it in the option limits of its queues, or drop it with drop_limit.'
+  from list_limits() l
+  where l.queues = '{}';
+
+  return query
+  select 'info', 'paused limit', format('limit "%s"', l.name),
+    format('the limit of %s per %s is paused without end, and holds queue "%s"%s',
+      l.amount, l.per, l.queues[1],
+      ' and ' || nullif(cardinality(l.queues) - 1, 0) || ' more'),
+    format('If the reason for the pause has ended, run: select %I.pause_limit(%L, ''0'');',
+      current_schema(), l.name)
+  from list_limits() l
+  where l.paused and l.paused_until is null and l.queues <> '{}';
+
+  return query
+  select 'warning', 'oversized job', format('queue "%s"', q.name),
+    format('job %s costs %s, but limit "%s" is %s per %s', o.id, o.cost, o.name, o.amount, o.per),
+    'Such a job runs alone in an empty window, and exceeds the limit. Split its work, correct its '
+      'cost, or raise the limit with set_limit.'
+  from queue q
+  cross join lateral _queue_limits(q.id) u (names)
+  cross join lateral (
+    select j.id, _job_cost(j.headers -> 'cost', n.name) as cost, n.name, n.amount, n.per
+    from (select * from named_limit x where x.name = any (u.names) offset 0) n
+    cross join lateral _queue_lanes(q.id, clock) l
+    cross join lateral _first_jobs(l.id, l.tail, 'infinity', _lane_sample_size()) j
+    where _job_cost(j.headers -> 'cost', n.name) > n.amount
+    limit 1
+  ) o
+  where q.current
+  order by q.name;
+end
+$$;
+
+create or replace function _limit_state(name text, clock timestamptz)
+returns table (
+  amount bigint,
+  per interval,
+  span interval,
+  paused_until timestamptz,
+  used bigint,
+  seq bigint,
+  started_at timestamptz[],
+  costs bigint[],
+  line limit_place[]
+)
+language sql
+stable
+as $$
+  select l.amount, l.per, l.span,
+    (select p.until from limit_pause p where p.name = l.name and p.until > clock),
+    (select coalesce(sum(s.n), 0)::bigint
+      from _recent_starts(u.started_at, u.costs, l.span, clock) s),
+    u.seq, u.started_at, u.costs,
+    array(
+      select row(p.*)::limit_place
+      from unnest(u.queue_ids, u.job_ids, u.job_costs, u.priorities, u.since, u.fits_at)
+        p (queue_id, job_id, cost, priority, since, fits_at)
+      where p.fits_at > clock - _place_timeout())
+  from (
+    select x.*, x.per + least(x.per / 10, '1 second') as span
+    from named_limit x
+    where x.name = _limit_state.name collate "C"
+    offset 0
+  ) l
+  left join lateral (
+    select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
+  ) u on true
+  -- Otherwise `line` would be a subquery in the call of _places_ahead, which prevents inlining.
+  offset 0
+$$;
+
+create or replace function _limit_waits(
+  queue_id bigint,
+  limits text[],
+  job_id bigint,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (
+  name text,
+  amount bigint,
+  per interval,
+  paused_until timestamptz,
+  used bigint,
+  reserved bigint,
+  cost bigint,
+  fits_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  subject record;
+begin
+  select _priority_of(j.lane_id) as priority, j.headers -> 'cost' as cost into subject
+  from job j where j.id = job_id;
+  return query
+  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, turn.reserved, c.cost,
+    case when c.cost > 0 then greatest(turn.at, (
+      select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)
+      where l.used > c.allowed)) end
+  from unnest(limits) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral (
+    select x.cost, greatest(l.amount - x.cost, 0) as allowed
+    from (select case when job_id is null then 0 else _job_cost(subject.cost, n.name) end) x (cost)
+  ) c
+  -- Assume that the jobs before it in the line start when they fit. Its turn comes when a start
+  -- leaves the window, if the starts of one window before and after that time leave room for it.
+  -- A long line thus wakes one consumer after the other, and not all of them for each start.
+  cross join lateral (
+    select min(s.at + l.span) filter (where s.later <= c.allowed) as at,
+      least(sum(s.reserved), l.amount)::bigint as reserved
+    from (
+      select e.at, e.reserved, coalesce(sum(e.n) over (order by e.at range between
+        interval '1 microsecond' following and 2 * l.span - interval '1 microsecond' following), 0)
+      from (
+        select clock - l.span, 0, 0
+        union all
+        select u.at, u.n, 0 from unnest(l.started_at, l.costs) u (at, n) where u.at > clock - l.span
+        union all
+        select greatest(p.fits_at, clock), p.cost, case when p.is_near then p.cost else 0 end
+        from _places_ahead(l.line, l.amount, l.span, queue_id, subject.priority, since, clock) p
+        where p.fits_at < 'infinity'
+      ) e (at, n, reserved)
+    ) s (at, reserved, later)
+  ) turn;
+end
+$$;
+
+create or replace function _limits_of_queues(queue_ids bigint[])
+returns text[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select distinct unnest(l.names) collate "C"
+    from unnest(queue_ids) n (id)
+    -- A drop leaves the options that were locked.
+    cross join lateral (select from queue v where v.id = n.id and v.current offset 0) q
+    cross join lateral (select * from _queue_limits(n.id) offset 0) l (names)
+    order by 1);
+end
+$$;
+
+create or replace function _maintain_if_due(queue_id bigint)
+returns boolean
+language sql
+volatile
+return case
+  when not _claim_must_maintain(queue_id, _defers_maintenance()) then null
+  -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+  when not _is_maintained_by_others(queue_id) or _starts_with_expired_job(queue_id, _now())
+  then _maintain_for_claim(queue_id)
+end;
+
+create or replace function _merge_candidates(free bigint[], candidates tid[])
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select x.ctid
+    from job x
+    where x.ctid = any (candidates || array(
+      select y.ctid from job y where y.id = any (free) and y.group_key is null))
+    window later_in_group as (
+      partition by x.group_key collate "C",
+        case when x.group_key is null then x.id else x.lane_id end
+      order by _group_position(x) desc, x.id desc)
+    order by x.lane_id desc, min(x.run_at) over later_in_group, min(x.id) over later_in_group,
+      _group_position(x), x.id);
+end
+$$;
+
+create or replace function _named_limit_lock_key(name text)
 returns bigint
 language sql
 stable
-return _group_lock_key(queue_id, '');
+return hashtextextended(name collate "C", 'limit_usage'::regclass::bigint);
 
-create or replace function _scan_in_order(
+create or replace function _next_in_tenants(
   target queue,
-  n integer,
-  together boolean,
-  round integer,
-  limited boolean,
-  out free bigint[],
-  out groups text[],
-  out shares integer[],
-  out unevaluated bigint[],
-  out skipped_jobs integer,
-  out reached_target boolean
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
 )
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_own constant integer := 200;
+  max_urgent constant integer := 1000;
+begin
+  return array(
+    -- 1. Decide how many jobs each tenant can start. A batch needs only one free slot.
+    with tenant as materialized (
+      select g.key, g.idx, coalesce(run, least(g.share, slots.free)) as n, oldest.*
+      from unnest(groups, shares) with ordinality g (key, share, idx)
+      cross join lateral (
+        -- A group with unlimited slots needs no count, and can have many holders.
+        select target.group_limit - count(*) as free
+        from _holders_in_group(target.id, g.key, tail) h
+        where target.group_limit < unlimited() and h.lease_until is not null
+      ) slots
+      -- 2. Read its oldest jobs in each state.
+      cross join lateral (
+        select array_agg(o.ctid) as ctids, min(o.lane_id) as lowest_lane
+        from (
+          (
+            select h.ctid, h.lane_id
+            from _holders_in_group(target.id, g.key, tail) h
+            where h.run_at <= clock and h.lease_until is null
+            order by h.run_at
+            limit coalesce(run, least(g.share, slots.free)) + _holder_lookahead()
+          )
+          union all
+          select w.ctid, w.lane_id
+          from (values (_turn_queued()), (_turn_unparked())) state (turn)
+          cross join lateral (
+            select x.ctid, x.lane_id
+            from (
+              select * from _waiting_in_group(target.id, g.key, state.turn, tail, clock) y
+              where y.run_at <= clock and (y.expires_at is null or y.expires_at > clock)
+              -- _evaluate_next_in_groups may have left some of the first jobs unevaluated.
+              limit coalesce(run, least(g.share, slots.free)) + 10
+            ) x
+            where not x.unevaluated
+            limit coalesce(run, least(g.share, slots.free))
+          ) w
+        ) o
+        where slots.free > 0
+      ) oldest
+      -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+      -- lookup for each group if no group of the queue is blocked.
+      where slots.free > 0 and not exists (
+        select from dead_job d
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+        offset 0)
+    ), urgent as materialized (
+      -- 3. The tenants share one scan of the higher lanes, which goes only as far as they need.
+      select j.ctid, j.group_key, l.id as lane_id
+      from _lane_heads(target.id, clock) l
+      cross join lateral (
+        select * from _due_in_lane(l.id, l.head, l.head_id, clock) x where x.ready limit max_urgent
+      ) j
+      where l.id > (select min(t.lowest_lane) from tenant t)
+      limit max_urgent
+    )
+    select chosen.ctid
+    from tenant t
+    -- 4. If the highest lane that has work is above its oldest jobs, search for its jobs there.
+    cross join (select (select u.lane_id from urgent u limit 1)) top (lane_id)
+    cross join lateral (
+      select array(
+        select o.ctid
+        from (
+          select * from _waiting_in_group(target.id, t.key, _turn_queued(), tail, clock) w
+          where t.lowest_lane < top.lane_id
+          limit max_own
+        ) o
+        where o.lane_id = top.lane_id and o.run_at <= clock and not o.unevaluated
+        limit t.n)
+      offset 0
+    ) own (ctids)
+    cross join lateral (
+      select own.ctids || array(
+        select u.ctid from urgent u
+        where t.lowest_lane < top.lane_id and cardinality(own.ctids) < t.n and u.group_key = t.key
+        limit t.n)
+      offset 0
+    ) higher (ctids)
+    -- Round robin gives a tenant its turn if its newest job is in the lane. If backlogs hide the
+    -- others from both searches, that job uses the turn.
+    left join lateral (
+      select w.ctid, w.lane_id
+      from job w
+      where t.lowest_lane < top.lane_id and higher.ctids = '{}'
+        and _queue_of(w.lane_id) = target.id and w.group_key = t.key and w.turn = _turn_queued()
+        and _group_position(w) between tail and clock
+      order by _group_position(w) desc, w.id desc
+      limit 1
+    ) newest on newest.lane_id = top.lane_id
+    -- 5. Choose the first of these jobs.
+    left join lateral _first_parked(target.id, t.key, 1, clock) parked on true
+    cross join lateral (
+      select j.ctid, j.lane_id, _group_position(j) as group_position, j.id
+      from job j
+      where j.ctid = any (t.ctids || higher.ctids || newest.ctid)
+        and j.run_at <= clock
+        and not _needs_evaluation(j.linked, j.children)
+        and (j.expires_at is null or j.expires_at > clock)
+        -- No job passes a parked one, or new jobs could starve those. A slot holder may, because
+        -- its slot does not count as free, so that job may never be unparked.
+        and ((-j.lane_id, _group_position(j), j.id)
+            > (-parked.lane_id, parked.group_position, parked.id)
+          and j.turn <> _turn_holds_slot()) is not true
+      order by j.lane_id desc, _group_position(j), j.id
+      limit t.n
+    ) chosen
+    order by t.idx, chosen.lane_id desc, chosen.group_position, chosen.id);
+end
+$$;
+
+create or replace function _notify_of_tick(changed schedule)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform _notify_of_jobs(q.id, can_start => changed.tick_at <= clock) from queue q
+  where q.name = changed.queue and q.current and changed.tick_at < clock + interval '1 minute';
+end
+$$;
+
+create or replace function _outage(target queue, clock timestamptz)
+returns table (jobs bigint, example bigint, duration interval)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest_start constant timestamptz := clock - interval '30 seconds';
+  reported_until constant timestamptz := (select * from _reported_until(target.name));
+  failing record;
+  success_at timestamptz;
+  reported record;
+begin
+  -- The last condition saves the scan in a queue that is busy and healthy.
+  if reported_until is null or _is_paused(target.id, target.paused) or exists (
+    select from queue_minute m
+    where m.minute = date_bin('1 minute', clock, 'epoch') and m.queue_id = target.id
+      and m.completed_at > latest_start)
+  then
+    return;
+  end if;
+
+  -- 1. Find the failing jobs, when each failed first and last, and the sequence that it holds.
+  select array_agg(j.id) as ids, array_agg(f.first_at) as first_at, array_agg(f.last_at) as last_at,
+    array_agg(j.group_key) as keys, min(f.first_at) as since
+  into failing
+  from _queue_lanes(target.id, clock) l
+  cross join lateral (
+    select s.id from _first_jobs(l.id, l.tail, clock, _lane_sample_size()) s where s.token > 0
+    union
+    select s.id from _first_jobs(l.id, clock, '294276-01-01Z', _lane_sample_size()) s
+    where s.token > 0
+    union
+    select s.id
+    from (
+      select r.id, r.token from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at between l.tail and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) s
+    where s.token > 0
+  ) seen
+  cross join lateral (
+    select x.id, case when x.turn = _turn_holds_slot() then x.group_key end as group_key,
+      _failed_runs(x.id, x.attempt, x.last_error) - (x.lease_until is not null)::integer as failures
+    from job x
+    where x.id = seen.id and x.last_error is not null
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(x.max_attempts, x.headers)
+      -- A running job may have recovered from one failure, and simply take long.
+      and case when x.lease_until is null then _substate(x.id, clock) = 'retrying'
+        else _failed_runs(x.id, x.attempt, x.last_error) >= _failure_threshold() end
+      and not _is_stop_announced(x.id, x.token)
+    offset 0
+  ) j
+  cross join lateral (
+    select min(e.failed_at) as first_at, max(e.failed_at) as last_at
+    from _latest_failures(j.id, j.failures) e
+  ) f
+  where f.first_at > clock - interval '24 hours';
+  if coalesce(cardinality(failing.ids), 0) < 3 then
+    return;
+  end if;
+
+  -- 2. Find the last success. One that precedes all these failures and latest_start has no effect.
+  for ago in 0..ceil(date_part('epoch', clock - least(failing.since, latest_start)) / 60)::integer
+  loop
+    -- Release 0013 recorded only the minute.
+    select max(coalesce(m.completed_at, m.minute + interval '1 minute')) into success_at
+    from queue_minute m
+    where m.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+      and m.queue_id = target.id and m.completed > 0;
+    exit when success_at is not null;
+  end loop;
+  if success_at > latest_start then
+    return;
+  end if;
+  -- Count the successes around the last one, and the recent failures after it.
+  select coalesce(sum(m.completed), 0) as completed,
+    sum(m.retried_since) filter (where (m.minute + '1 minute' <= success_at) is not true) as retried
+  into reported
+  from (
+    select date_bin('1 minute', t.at, 'epoch')
+    from unnest(array[clock, clock - '1 minute'::interval,
+      success_at, success_at - '1 minute'::interval]) t (at)
+    group by 1
+  ) g (minute)
+  cross join lateral (
+    select * from queue_minute x where x.minute = g.minute and x.queue_id = target.id offset 0) m;
+  success_at := coalesce(success_at, '-infinity');
+
+  -- 3. Judge the jobs that began to fail around that success or later. A report follows its
+  -- successes by some seconds, in which the first jobs of all sequences can fail.
+  return query
+  select count(*), min(j.id), clock - least(greatest(success_at, min(j.first_at)), latest_start)
+  from unnest(failing.ids, failing.first_at, failing.last_at, failing.keys)
+    j (id, first_at, last_at, key)
+  where j.first_at > success_at - interval '1 minute'
+  having count(*) >= 3
+    -- A queue that has finished its work, except for a few retries, reports no success either.
+    and (count(*) * 4 > reported.completed or count(*) filter (
+      where j.last_at > success_at or (select * from _has_parked_jobs(target.id, j.key))) >= 3)
+    -- After an idle time, the first failures precede the first report of a success. Behind a
+    -- backlog, only the newest failures are examined, so the reported ones count too.
+    and (reported.retried >= 20 or min(j.first_at) <= latest_start and reported_until > success_at
+      and count(*) filter (where j.first_at <= reported_until) >= 3);
+end
+$$;
+
+create or replace function _own_place(queue_id bigint, limits text[], clock timestamptz)
+returns limit_place
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select p
+    from _limit_state(limits[1], clock) l
+    cross join lateral unnest(l.line) p
+    where case when p.queue_id = _own_place.queue_id then _is_valid_place(p, clock) end);
+end
+$$;
+
+create or replace function _pass_wait_deadline(job_id bigint, name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job_step s
+  set deadline = s.created_at
+  where s.job_id = _pass_wait_deadline.job_id and s.depth = 0 and not s.is_signal
+    and s.name = _pass_wait_deadline.name collate "C";
+end
+$$;
+
+create or replace function _place_timeout()
+returns interval
+language sql
+immutable
+return interval '1 second';
+
+create or replace function _places_ahead(
+  line limit_place[],
+  amount bigint,
+  span interval,
+  queue_id bigint,
+  priority integer,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (cost bigint, priority integer, fits_at timestamptz, is_near boolean)
+language sql
+stable
+as $$
+  select least(p.cost, amount), p.priority, p.fits_at, p.fits_at < clock + span
+  from unnest(line) p
+  where p.queue_id <> _places_ahead.queue_id
+    and (-p.priority, p.since, p.queue_id) < (
+      -_places_ahead.priority, coalesce(_places_ahead.since, 'infinity'), _places_ahead.queue_id)
+    -- A line can have hundreds of places, so only those that hold back many jobs are tested. Any
+    -- other that is no longer valid wastes just the room that its job would have used.
+    and case
+      when p.fits_at < clock + span
+        and (10 * p.cost >= amount or p.priority > _places_ahead.priority)
+      then _is_valid_place(p, clock)
+      else true end
+$$;
+
+create or replace function _postponed_side_rows(ids bigint[])
+returns table (side_table regclass, address tid, job_id bigint)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s.tableoid::regclass, s.ctid, s.job_id from attempt_start s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_error s where s.job_id = any (ids) and s.number = 1
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_step s
+  where s.job_id = any (ids) and (s.sweep_at is not null) is true
+  union all
+  select s.tableoid, s.ctid, s.job_id from step_failure s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from retry_state s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from run_limit s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from job_retention s where s.job_id = any (ids)
+  union all
+  select s.tableoid, s.ctid, s.job_id from failure_hook s where s.job_id = any (ids)
+  union all
+  select f.tableoid, f.ctid, f.id
+  from (
+    select s.tableoid, s.ctid, s.job_id as id, s.died_at from follow_up s where s.job_id = any (ids)
+    union all
+    select s.tableoid, s.ctid, s.letter_id, s.died_at from follow_up s where s.letter_id = any (ids)
+    offset 0
+  ) f
+  -- Its first check is a day after the death, and until then doctor needs the row.
+  where f.died_at <= _now() - interval '24 hours'
+  union all
+  select s.tableoid, s.ctid, x.job_id
+  from job_external_id x
+  cross join lateral (
+    select f.tableoid, f.ctid from job_external_id f
+    where f.external_id = x.external_id and f.queue_id = x.queue_id and f.number = 1
+    offset 0
+  ) s
+  where x.job_id = any (ids);
+end
+$$;
+
+create or replace function _prune_parked_ranks(queue_id bigint, key text, n bigint)
+returns void
 language plpgsql
 volatile
 set search_path from current
@@ -39169,275 +39616,1037 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
-  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
-  lookahead_if_held constant integer := 1000;
-  stopped_groups_per_round constant integer := 250;
-  clock constant timestamptz := _now();
-  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
-  -- then.
-  further constant bigint := greatest(round - 2, 0)::bigint;
-  wanted constant bigint := n + 100 * further * further;
-  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
-  max_scanned bigint := n::bigint + lookahead;
-  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
-  ready record;
-  keys bigint[] := array[]::bigint[];
-  busy bigint[] := array[]::bigint[];
-  idx integer;
-  own queue;
-  caps integer[];
-  cap integer := target.group_limit;
-  tail timestamptz;
-  stopped integer := 0;
-  found bigint := 0::bigint;
-  scanned bigint := 0::bigint;
+  hint record;
+  outdated tid[];
 begin
-  free := array[]::bigint[];
-  groups := array[]::text[];
-  shares := array[]::integer[];
-  unevaluated := array[]::bigint[];
-  skipped_jobs := 0;
-  for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+  for hint in
+    select p.ctid, exists (
+        select from job j
+        where j.id = p.job_id
+          -- As a row, these columns cannot make the planner choose the index job_line.
+          and row(j.turn, j.lane_id, j.resume_at, j.group_key) is not distinct from
+            row(_turn_parked_group(), p.lane_id, p.group_position, p.group_key)
+        offset 0) as applies
+    from parked_rank p
+    where p.queue_id = _prune_parked_ranks.queue_id and p.group_key = key
+    order by p.lane_id desc, p.group_position, p.job_id
+    limit n
+  loop
+    exit when hint.applies;
+    outdated := outdated || hint.ctid;
+  end loop;
+  if outdated is not null then
+    delete from parked_rank p
+    where p.ctid = any (array(
+      select x.ctid from parked_rank x where x.ctid = any (outdated) for update skip locked));
+  end if;
+end
+$$;
+
+create or replace function _prune_unlisted(schedule_name text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = schedule_name collate "C" and not s.paused
+    and (d.instance is null or d.dormant_since is not null)
+    and not exists (select from _schedule_declarers(schedule_name, clock))
+  for update;
+  if not found then
+    return false;
+  end if;
+  return _delete_schedule(schedule_name);
+end
+$$;
+
+create or replace function _queue_limits(queue_id bigint)
+returns setof text[]
+language sql
+stable
+as $$
+  select array(select jsonb_array_elements_text(o.value))
+  from queue_option o
+  where o.queue_id = _queue_limits.queue_id and o.name = 'limits'
+$$;
+
+create or replace function _queues_of_limits(names text[])
+returns table (id bigint, name text)
+language sql
+stable
+as $$
+  select q.id, q.name
+  from (
+    select i.queue_id from queue_option i where i.name = 'limits' and i.value <question mark>| names offset 0
+  ) o
+  cross join lateral (select * from queue v where v.id = o.queue_id and v.current offset 0) q
+$$;
+
+create or replace function _queues_of_service(declared declared_schedule)
+returns text[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return declared.queues || (
+    select f.queues from schedule_definition f
+    where f.schedule = declared.schedule and f.digest = declared.digest);
+end
+$$;
+
+create or replace function _rate_limited_until(target queue, state throttle)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select e.until + coalesce(target.rate_interval - state.counted_for, '0')
+  from _last_excess_start(state.counted_until, state.counted, target.rate_limit - 1) e (until)
+$$;
+
+create or replace function _recent_starts(
+  times timestamptz[],
+  counts bigint[],
+  span interval,
+  clock timestamptz
+)
+returns table (at timestamptz, n bigint)
+language sql
+stable
+as $$
+  select max(c.at), sum(c.n)::bigint
+  from unnest(times, counts) c (at, n)
+  where c.at > clock - span
+  group by date_bin(span / 100, c.at, timestamptz '2000-01-01 00:00:00+00')
+$$;
+
+create or replace function _record_parked_ranks(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into parked_rank (queue_id, group_key, lane_id, group_position, job_id, sweep_at)
+  select g.queue_id, g.group_key, u.lane_id, u.position, u.id, _now() + interval '1 hour'
+  from (
+    select _queue_of(j.lane_id) as queue_id, j.group_key, array_agg(j.id) as ids,
+      array_agg(j.lane_id) as lanes, array_agg(j.resume_at) as positions
     from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      order by l.id desc
-    ) lane
+      select x.id, x.lane_id, x.group_key, x.turn, x.resume_at from job x where x.id = any (job_ids)
+      offset 0
+    ) j
+    where j.turn = _turn_parked_group()
+    group by 1, 2
+  ) g
+  cross join lateral (
+    select min(l.id) from lane l
+    where l.id between _first_lane(g.queue_id) and _last_lane(g.queue_id)
+  ) lowest (id)
+  cross join lateral unnest(g.ids, g.lanes, g.positions) u (id, lane_id, position)
+  where (select * from _is_tenant(g.queue_id, g.group_key)) and u.lane_id > lowest.id;
+end
+$$;
+
+create or replace function _recover_leases(
+  retryable bigint[],
+  failed bigint[],
+  errors text[],
+  refunded bigint[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
+  -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+  -- begun to stop, or has reported an outage.
+  stopped constant bigint[] := array(
+    select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+  crashed constant bigint[] := array(select unnest(unrenewed) except select unnest(stopped));
+begin
+  perform _record_suspects(crashed);
+  perform _record_crashes(crashed);
+  perform _record_stopped_attempts(stopped);
+  perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+  perform _end_leases(
+    array_agg(u.id order by u.id),
+    -- An overdue job gets its backoff, as after any failure. The others are due at once.
+    array_agg(case when u.id <> all (overdue) then interval '0' end order by u.id),
+    array_agg(case when _is_in_sorted(u.id, failed) then errors[width_bucket(u.id, failed)] end
+      order by u.id),
+    refunded, expired => true)
+  from unnest(retryable) u (id);
+end
+$$;
+
+create or replace function _relation_classes()
+returns table (name text, class text, flushed boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select unnest(v.names), v.class, v.flushed
+  from (
+    values
+      ('jobs', true, array[
+        'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error', 'job_external_id',
+        'run_limit', 'suspect', 'passed_over', 'group_cursor', 'job_retention', 'dead_purge',
+        'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
+        'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
+        'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
+        'discarded_job', 'imported_job', 'limit_usage', 'parked_rank']),
+      ('jobs', false, array[
+        'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
+      ('logged', true, array[
+        'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
+        'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
+        'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
+        'operator_action', 'limit_pause', 'schedule_definition']),
+      ('logged', false, array[
+        'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
+        'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit',
+        'task_options_from']),
+      ('unlogged', false, array[
+        'import_line', 'import_id'])
+  ) v (class, flushed, names)
+$$;
+
+create or replace function _release_ticks(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  released schedule;
+begin
+  -- A concurrent sweep may be holding the ticks back, which the update alone would not see.
+  perform from schedule s where s.name = schedule_name collate "C" for update;
+  -- The error of a due tick stays until that tick fires. Any other is that of _resolve_schedule.
+  update schedule s
+  set due_at = s.tick_at, last_error = case when s.tick_at <= clock then s.last_error end
+  where s.name = schedule_name collate "C" and not s.paused
+    and (s.due_at <> s.tick_at or s.last_error is not null)
+  returning s.* into released;
+  if found then
+    perform _notify_of_tick(released);
+  end if;
+end
+$$;
+
+create or replace function _reported_until(queue text)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select min(w.last_seen_at) from workers w
+  where w.state in ('live', 'stalled') and _serves_queue(w.queues, queue)
+$$;
+
+create or replace function _requeue_late_jobs(lane_id bigint, ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  set run_at = _now(),
+    -- The tail can now pass the job's position, and the search for queued jobs starts there. A job
+    -- between attempts keeps its slot.
+    turn = case when j.turn <> _turn_holds_slot() then _turn_unparked() else j.turn end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null or j.turn <> _turn_holds_slot()
+      then _group_position(j) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null
+  where j.id = any (ids);
+end
+$$;
+
+create or replace function _require_limits(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  missing text collate "default";
+begin
+  select coalesce('limit "' || left(u.name, 200) || '"', 'the name is null') into missing
+  from unnest(names) u (name)
+  where not exists (select from named_limit l where l.name = u.name collate "C" for key share)
+  limit 1;
+  if found then
+    raise exception 'no such limit'
+      using errcode = '22023', detail = missing, hint = 'Create it with set_limit.';
+  end if;
+end
+$$;
+
+create or replace function _resolve_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declared declared_schedule;
+  clock timestamptz;
+  chosen record;
+  detail text;
+begin
+  select d.* into declared
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where d.schedule = schedule_name collate "C"
+  for update skip locked;
+  if not found then
+    return;
+  end if;
+  clock := _now();
+
+  -- 1. The schedule stays with its service while that has a live worker, but the application that
+  -- had it first takes it back. Within a service, the definition that was first seen last applies.
+  with declarer as (
+    select * from _schedule_declarers(schedule_name, clock)
+  ), service as (
+    select w.application, w.queues from declarer w where w.application = declared.first_application
+    union all
+    select declared.application, _queues_of_service(declared)
+    limit 1
+  )
+  select w.* into chosen
+  from declarer w, service v
+  order by _is_same_service(w.application, w.queues, v.application, v.queues) desc,
+    w.seen desc nulls last, w.first_seen_at desc, w.instance
+  limit 1;
+
+  -- 2. Without a live declarer, it fires until its service runs. That of a script always fires.
+  if not found then
+    update declared_schedule d set dormant_since = clock
+    where d.schedule = declared.schedule and d.instance is not null and d.dormant_since is null
+      and exists (
+        select from schedule s, schedule_report r
+        where s.name = declared.schedule and r.silent_at > clock
+          and _is_of_service(declared, s.queue, r.application, r.queues));
+    return;
+  end if;
+
+  -- 3. Apply the definition. One that is not stored keeps the schedule as it is.
+  if chosen.seen is null then
+    chosen.application := declared.application;
+  elsif chosen.digest is distinct from declared.digest then
+    begin
+      perform _apply_definition(declared, f)
+      from schedule_definition f where f.schedule = declared.schedule and f.digest = chosen.digest;
+    exception when others then
+      get stacked diagnostics detail = pg_exception_detail;
+      -- The withdrawn definition must not fire in the meantime. Each report tries again.
+      update schedule s
+      set due_at = greatest(s.due_at, chosen.silent_at),
+        last_error = left(concat_ws(': ',
+          'cannot apply the declared definition', sqlerrm, nullif(detail, '')), 8192)
+      where s.name = declared.schedule and not s.paused;
+      return;
+    end;
+  end if;
+  perform _set_declarer(declared, chosen.instance, chosen.served, chosen.application);
+end
+$$;
+
+create or replace function _schedule_conflicts(clock timestamptz)
+returns table (name text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  longest_rollout constant interval := interval '1 hour';
+  rename constant text := 'Only one definition applies. Give each service''s schedule its own name';
+begin
+  return query
+  select d.schedule,
+    case when rival.is_other_service
+      then format('live workers of different services declare it differently, and the '
+        'definition for queue "%s" applies', s.queue)
+      when taken.is_taken then format('application "%s" had it first, and another has changed it',
+        d.first_application)
+      else 'live workers have declared it differently for an hour' end,
+    case when rival.is_other_service then rename || '.'
+      when taken.is_taken then format('%s. If the schedule has moved or the application was '
+        'renamed, run this, and then restart a worker: select %I.unschedule(%L);',
+        rename, current_schema(), d.schedule)
+      else rename || ', or finish the rollout. Keep the payload constant.' end
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  join schedule_definition f on f.schedule = d.schedule and f.digest = d.digest
+  cross join lateral (
+    select bool_or(
+        not _is_same_service(w.application, w.queues, d.application, d.queues || f.queues)
+      ) filter (where w.seen <> f.seen) as is_other_service,
+      count(distinct w.seen) filter (where w.first_seen_at <= clock - longest_rollout) > 1
+        as has_lasted
+    from _schedule_declarers(d.schedule, clock) w
+  ) rival
+  cross join lateral (
+    select d.dormant_since is null and d.first_application <> all (f.applications)
+      and not _is_same_service(d.application, d.queues || f.queues, d.first_application, (
+        select o.queues from schedule_definition o
+        where o.schedule = d.schedule and d.first_application = any (o.applications)
+        order by o.seen desc
+        limit 1))
+  ) taken (is_taken)
+  where rival.is_other_service or rival.has_lasted or taken.is_taken;
+end
+$$;
+
+create or replace function _schedule_declarers(name text, clock timestamptz)
+returns table (
+  instance text, digest bytea, seen bigint, application text, served text[], queues text[],
+  first_seen_at timestamptz, silent_at timestamptz
+)
+language sql
+stable
+as $$
+  with live as (
+    -- A report of release 0013 has no hash of its list.
+    select r.*, coalesce(r.list_digest, _json_digest(r.schedules)) as list
+    from schedule_report r where r.silent_at > clock
+  ), listed as materialized (
+    -- A list can be large, and the workers of one release share it, so read each only once.
+    select l.list, decode(l.schedules ->> name, 'base64') as digest
+    from (select distinct on (r.list) r.list, r.schedules from live r) l
+  )
+  select r.instance, l.digest, f.seen,
+    case when r.application = any (f.applications) then r.application end,
+    r.queues, r.queues || f.queues, r.first_seen_at, r.silent_at
+  from listed l
+  join live r on r.list = l.list
+  left join schedule_definition f on f.schedule = name collate "C" and f.digest = l.digest
+  where l.digest is not null
+$$;
+
+create or replace function _schedule_state_columns()
+returns text[]
+language sql
+immutable
+return '{times,changed_at,paused,tick_at,due_at,last_run_at,last_job_id,last_skip_at,last_error}'
+  ::text[];
+
+create or replace function _set_declarer(
+  declared declared_schedule,
+  instance text,
+  served text[],
+  application text
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  -- Any service may take the name of a dormant schedule.
+  first_application constant text := coalesce(
+    case when declared.dormant_since is null then declared.first_application end, application);
+begin
+  update declared_schedule d
+  set (instance, queues, application, first_application, dormant_since) =
+    (instance, served, application, first_application, null)
+  where d.schedule = declared.schedule
+    and (d.instance, d.queues, d.application, d.first_application, d.dormant_since)
+      is distinct from (instance, served, application, first_application, null);
+  perform _release_ticks(declared.schedule);
+end
+$$;
+
+create or replace function _settle_failures(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  is_final boolean
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  batch constant record := _sort_batch(job_ids);
+  last integer;
+  outcomes text[];
+  failed record;
+  cancelled bigint[];
+  retried bigint[];
+begin
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      outcomes := outcomes || _settle_failures(
+        job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last], is_final);
+    end loop;
+    return outcomes;
+  end if;
+
+  -- 1. Lock all jobs that have a valid lease. If the later stages locked their own jobs, they could
+  -- deadlock with heartbeat_many.
+  select array_agg(x.id) as ids, array_agg(x.error) as errors, array_agg(x.delay) as delays,
+    array_agg(x.id) filter (where is_final or x.out_of_attempts) as dead,
+    array_agg(x.id) filter (where _may_be_suspect(coalesce(x.error, x.last_error))) as ambiguous,
+    bool_or(x.dedup_key is not null) as has_keys
+  into failed
+  from (
+    select j.id, j.dedup_key, j.last_error,
+      coalesce(
+        errors[_input_index(j.id, batch.ids, batch.indexes)],
+        case when is_final then 'failed' end) as error,
+      delays[_input_index(j.id, batch.ids, batch.indexes)] as delay,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (batch.ids)
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+
+  -- 2. Record the errors while the jobs still have their rows.
+  perform _record_errors(failed.ids, failed.errors);
+
+  -- 3. End the jobs that get no further attempt. One that has a successor is cancelled.
+  if failed.has_keys then
+    cancelled := _cancel_superseded(failed.ids, failed.errors);
+    failed.dead := _without_ids(failed.dead, cancelled);
+  end if;
+  if failed.dead is not null then
+    perform _dead_letter_jobs(
+      failed.dead, case when is_final then 'failed' else 'max attempts exceeded' end, array(
+        select failed.errors[width_bucket(u.id, failed.ids)] from unnest(failed.dead) u (id)));
+  end if;
+
+  -- 4. Retry the others.
+  if not is_final then
+    retried := _end_leases(failed.ids, failed.delays, failed.errors, refunded => null);
+    -- These jobs have the error text of an expired lease, but must not count as crashed.
+    if failed.ambiguous is not null then
+      perform _record_reported_failures(failed.ambiguous);
+    end if;
+    perform _notify_job_queues(retried);
+  end if;
+
+  return array(
+    select case
+      when _is_in_sorted(u.id, retried) then 'retried'
+      when _is_in_sorted(u.id, failed.dead) then 'dead'
+      when _is_in_sorted(u.id, cancelled) then 'cancelled'
+      else _lost_or_gone(u.id)
+    end
+    from unnest(job_ids) u (id));
+end
+$$;
+
+create or replace function _store_definition(
+  definition jsonb,
+  application text,
+  queues text[],
+  clock timestamptz
+)
+returns schedule_definition
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  max_unused constant integer := 10;
+  name constant text collate "C" := definition ->> 'name';
+  stored schedule_definition;
+begin
+  insert into schedule_definition as f (schedule, digest, definition, seen, applications, queues)
+  select name, _json_digest(definition), definition, coalesce(max(o.seen), 0) + 1,
+    array_remove(array[application], null), queues
+  from schedule_definition o where o.schedule = name
+  on conflict on constraint schedule_definition_pkey do update
+  -- The upgrade to 0014 has copied the definition from the schedule, which may have been edited.
+  set definition = excluded.definition,
+    applications = array_remove(f.applications, application) || excluded.applications,
+    queues = coalesce(excluded.queues, f.queues)
+  returning f.* into stored;
+
+  delete from schedule_definition f
+  where f.schedule = name and f.digest = any (array(
+    select o.digest
+    from schedule_definition o
+    where o.schedule = name and o.digest <> stored.digest
+      and not exists (
+        select from declared_schedule d where d.schedule = name and d.digest = o.digest)
+      and o.digest not in (select w.digest from _schedule_declarers(name, clock) w)
+    order by o.seen desc
+    offset max_unused));
+  return stored;
+end
+$$;
+
+create or replace function _store_schedule(updated schedule, options jsonb, resume_at timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  before schedule;
+begin
+  select * into before from schedule s where s.name = updated.name;
+  -- Only the definitions are compared.
+  updated.changed_at := before.changed_at;
+  updated.paused := before.paused;
+  updated.tick_at := before.tick_at;
+  updated.due_at := before.due_at;
+  updated.last_run_at := before.last_run_at;
+  updated.last_job_id := before.last_job_id;
+  updated.last_skip_at := before.last_skip_at;
+  updated.last_error := before.last_error;
+  if updated is not distinct from before and options is not distinct from (
+    select o.options from schedule_option o where o.schedule = updated.name)
+    and not _is_paused_by_import(before)
+  then
+    return false;
+  end if;
+
+  loop
+    select * into before from schedule s where s.name = updated.name for update;
+    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
+    updated.last_run_at := before.last_run_at;
+    updated.last_job_id := before.last_job_id;
+    updated.last_skip_at := before.last_skip_at;
+    updated.tick_at := case
+      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
+      when updated.paused
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
+        then before.tick_at
+      else coalesce(resume_at, _tick_after_change(before, updated, clock))
+    end;
+    updated.due_at := updated.tick_at;
+    updated.last_error := null;
+    updated.changed_at := clock;
+    if before.name is null then
+      insert into schedule values (updated.*) on conflict do nothing;
+    else
+      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
+      update schedule s set tick_at = '-infinity' where s.name = updated.name;
+      update schedule s
+      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
+        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
+        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
+      where s.name = updated.name;
+    end if;
+    exit when found;
+  end loop;
+  delete from schedule_option o where o.schedule = updated.name;
+  insert into schedule_option select updated.name, options where options is not null;
+  perform _notify_of_tick(updated);
+  return true;
+end
+$$;
+
+create or replace function _sweep_side_table(
+  side_table regclass,
+  n integer,
+  period interval default null,
+  states text[] default '{live,dead,acked,cancelled}',
+  other_id name default null
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+begin
+  execute format($sql$
+    select array(
+      select s.ctid from %s s
+      where s.sweep_at <= $1
+      order by s.sweep_at
+      limit $2
+      for update skip locked)
+    $sql$, side_table)
+  into due using clock, n;
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  execute format($sql$
+    delete from %s s
+    where s.ctid = any ($1) and not exists (
+      select
+      from (select s.job_id union select s.%s) keeper (id), _stored_job(keeper.id, $2) j
+      where j.state = any ($3)
+      offset 0)
+    $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
+  using due, clock, states;
+  execute format($sql$
+    update %s s
+    set sweep_at = case
+      when 'dead' = any ($4)
+        and exists (select from dead_job d where d.id in (s.job_id, s.%s) offset 0) then 'infinity'
+      else coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2))) end
+    where s.ctid = any ($1)
+    $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
+  using due, clock, period, states;
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _unclaim(job_ids bigint[], tokens bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  claimed record;
+  outcomes text[];
+  lane record;
+  front timestamptz;
+begin
+  select array_agg(j.id order by j.id) as ids, array_agg(j.run_at order by j.id) as run_ats
+  into claimed
+  from job j where j.id = any (job_ids);
+  outcomes := array(select r.outcome from release_many(job_ids, tokens) r);
+
+  -- These leases have reached no handler, so they must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token)
+  from unnest(job_ids, tokens, outcomes) u (id, token, outcome) where u.outcome = 'released';
+
+  for lane in
+    select j.lane_id as id, array_agg(j.id) as job_ids
+    from job j
+    where j.id = any (array(
+      select u.id from unnest(job_ids, outcomes) u (id, outcome) where u.outcome = 'released'))
+    group by j.lane_id
+  loop
+    select first_ready.run_at + interval '1 microsecond' into front
+    from (select) one
     left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
-  loop
-    if ready.runs then
-      if limited then
-        continue when exists (
-          select from group_setting s
-          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
-      end if;
-      -- A running job occupies its group's only slot.
-      busy := busy || ready.key;
-      continue;
-    end if;
-    scanned := scanned + 1;
-    if ready.unevaluated then
-      unevaluated := unevaluated || ready.id;
-    elsif ready.group_key is null then
-      free := free || ready.id;
-      found := found + 1;
-    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
-      skipped_jobs := skipped_jobs + 1;
-    else
-      -- Groups are compared by lock key, which is cheaper than comparing text.
-      idx := array_position(keys, ready.key);
-      if limited then
-        own := target;
-        cap := caps[idx];
-        -- Round 1 saves this lookup until it meets a group's second job.
-        if cap is null and (idx is not null or round > 1) then
-          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
-          from _group_limits(target, ready.group_key, clock) l;
-        end if;
-      end if;
-      -- A widened scan meets many groups, so it locks only those that can start a job.
-      if idx is null and further > 0 and cap > 0 then
-        tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
-          busy := busy || ready.key;
-          stopped := stopped + 1;
-          exit when stopped = max_stopped;
-          continue;
-        end if;
-      end if;
-      if idx is null and pg_try_advisory_xact_lock(ready.key) then
-        keys := keys || ready.key;
-        groups := groups || ready.group_key;
-        shares := shares || 1;
-        found := found + 1;
-      elsif shares[idx] < cap then
-        shares[idx] := shares[idx] + 1;
-        found := found + 1;
-      else
-        -- The group has reached its limit, or another claim holds its lock.
-        busy := busy || ready.key;
-      end if;
-      if limited then
-        idx := array_position(keys, ready.key);
-        if idx is not null and caps[idx] is null then
-          caps[idx] := cap;
-          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
-          if cap = 0 then
-            found := found - 1;
-            max_groups := least(max_groups + 1, _max_groups_per_scan());
-            max_scanned := n::bigint + lookahead_if_held;
-          end if;
-        end if;
-      end if;
-    end if;
-    exit when found >= wanted
-      or cardinality(groups) >= max_groups
-      or scanned >= max_scanned;
+      select r.run_at from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and r.run_at < clock
+        and r.lease_until is null
+        -- A head passes expired jobs, so this one must outlast the transaction. If it does not, a
+        -- sweep moves the returned jobs to the end of the lane.
+        and (r.expires_at is null or r.expires_at > clock + interval '1 second')
+      order by r.run_at, r.id
+      limit 1
+      -- test point: unclaim lock
+      for update skip locked
+    ) first_ready;
+    -- Without a backlog, the end of the lane is its front.
+    continue when not found;
+    update job j
+    set run_at = greatest(front, claimed.run_ats[width_bucket(j.id, claimed.ids)])
+    where j.id = any (lane.job_ids);
   end loop;
-  reached_target := found >= wanted or cardinality(groups) >= max_groups
-    or stopped = max_stopped;
+  return outcomes;
 end
 $$;
 
-create or replace function _scan_round_robin(
-  target queue,
-  n integer,
-  linked boolean,
-  limited boolean,
-  out candidates tid[],
-  out states group_state[],
-  out skipped_jobs integer,
-  out reached_target boolean
+create or replace function _waiting_in_group(
+  queue_id bigint,
+  key text,
+  state integer,
+  tail timestamptz,
+  due_by timestamptz
 )
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
+returns table (
+  ctid tid,
+  id bigint,
+  group_position timestamptz,
+  lane_id bigint,
+  run_at timestamptz,
+  expires_at timestamptz,
+  started boolean,
+  unevaluated boolean
+)
+language sql
+stable
 as $$
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  front record;
-  rotating boolean;
-  wanted integer;
-  share integer;
-  groups text[];
-  locked text[] := array[]::text[];
-  within record;
-begin
-  candidates := array[]::tid[];
-  skipped_jobs := 0;
-  reached_target := false;
-  for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
-    order by l.id desc
-  loop
-    foreach rotating in array array[true, false] loop
-      select count(*) as jobs,
-        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
-        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
-      into front
-      from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
-        limit case when rotating then n - cardinality(candidates) else 1000 end
-      ) r;
-      exit when front.jobs = 0;
-      if front.free is not null then
-        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
-      end if;
-      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
-      if rotating and wanted > 0 then
-        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
-      else
-        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
-        groups := array(
-          select k.key
-          from (
-            select u.key
-            from unnest(front.keys) with ordinality u (key, idx)
-            group by u.key
-            having u.key <> all (locked)
-            order by min(u.idx)
-            offset 0
-          ) k
-          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
-            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
-          limit wanted);
-      end if;
-      if linked then
-        perform _evaluate_group_heads(target, groups);
-      end if;
-      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-      wanted := n - cardinality(candidates);
-      if limited then
-        -- Start with equal shares, so that the work is not n jobs for each of n groups.
-        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
-        loop
-          within := _next_within_limits(
-            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
-            _queue_tail(target.id, clock), _now());
-          exit when cardinality(within.candidates) not between share and wanted - 1;
-          share := 4 * share;
-        end loop;
-        candidates := candidates || within.candidates[1:wanted];
-        states := states || within.states;
-      else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
-      end if;
-      perform _spend_locks(coalesce(cardinality(groups), 0));
-      locked := locked || groups;
-      reached_target := cardinality(candidates) >= n
-        or cardinality(locked) >= _max_groups_per_scan();
-      if reached_target then
-        return;
-      end if;
-    end loop;
-  end loop;
-end
+  select j.ctid, j.id, _group_position(j), j.lane_id, j.run_at, j.expires_at, _has_started(j.token),
+    _needs_evaluation(j.linked, j.children)
+  from job j
+  where _queue_of(j.lane_id) = queue_id
+    and j.group_key = key
+    and j.turn = state
+    and j.turn <> _turn_holds_slot()  -- The predicate of job_line.
+    -- Starting at the queue's tail skips the index entries of finished jobs. Only queued jobs are
+    -- known to lie above it, because the others keep their position when their run_at changes.
+    and _group_position(j) >= case state when _turn_queued() then tail else '-infinity' end
+    and _group_position(j) <= due_by
+  order by _group_position(j), j.id
 $$;
 
-create or replace function _warn_of_capped_delay(
-  target queue,
-  retry_delay interval,
-  retry_max_delay interval
-)
+create or replace function _warn_of_missing_limits(existing bigint[])
 returns void
 language plpgsql
 stable
 set search_path from current
 as $$
 declare
-  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
-  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
+  lacking record;
 begin
-  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
-    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
+  for lacking in
+    select l.fields ->> 'queue' as queue, string_agg(distinct n.name, ', ') as names
+    from import_line l
+    cross join _imported_id((l.fields ->> 'id')::bigint, 'queue') q (id)
+    cross join jsonb_array_elements_text(nullif(l.fields #> '{options,limits}', 'null')) n (name)
+    where l.type = 'queue' and q.id = any (existing)
+      and n.name <> all (_limits_of_queues(array[q.id]))
+    group by 1
+    order by 1
+  loop
+    raise warning 'queue "%" lacks named limits that it has in the export: %',
+      lacking.queue, lacking.names
       using errcode = '01JQ1',
-        detail = format('queue "%s"', target.name),
-        hint = 'Raise retry_max_delay, or lower retry_delay.';
-  end if;
+        hint = 'The imported jobs run without them. Set the option limits with alter_queue.';
+  end loop;
 end
 $$;
 
-create or replace function _waiting_parent_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
+create or replace function _warn_of_suspended_jobs(ids bigint[])
+returns boolean
 language plpgsql
 volatile
+set search_path from current
+as $$
+declare
+  reasons constant text[] :=
+    array_remove(array(select _check_restored_job(u.id) from unnest(ids) u (id)), null);
+begin
+  if reasons <> '{}' then
+    raise warning 'a restored job is suspended'
+      using errcode = '01JQ1',
+        detail = array_to_string(reasons[1:10], '; '),
+        hint = 'Restore or redrive the jobs that it needs, or resume it to run without them.';
+  end if;
+  return reasons <> '{}';
+end
+$$;
+
+create or replace function _with_parent_mark()
+returns text
+language sql
+immutable
+return 'cancelled with its parent';
+
+create or replace function alter_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  reset text[] default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+  unknown text collate "default";
+  kept group_setting;
+begin
+  perform _check_caller('alter_group_limits');
+  perform _require_read_committed('alter_group_limits');
+  select r into unknown
+  from unnest(reset) r
+  where r is null or r not in ('group_limit', 'rate_limit', 'rate_interval')
+  limit 1;
+  if found then
+    raise exception 'no such limit'
+      using errcode = '22023', detail = format('reset names "%s"', left(unknown, 200)),
+        hint = 'Use group_limit, rate_limit or rate_interval.';
+  end if;
+  -- These are the locks of set_group_limits, so no other change falls between the read and it.
+  target := _lock_limits(queue, lifting => true);
+  select * into kept
+  from group_setting s
+  where s.queue_id = target.id and s.group_key = alter_group_limits.group_key collate "C";
+  return set_group_limits(queue, group_key,
+    coalesce(group_limit,
+      case when 'group_limit' = any (reset) then null else kept.group_limit end),
+    coalesce(rate_limit, case when 'rate_limit' = any (reset) then null else kept.rate_limit end),
+    coalesce(rate_interval,
+      case when 'rate_interval' = any (reset) then null else kept.rate_interval end));
+end
+$$;
+
+create or replace function apply_task_options(job_ids bigint[], tokens bigint[], options jsonb)
+returns table (job_id bigint, max_attempts integer, on_failure_denied boolean)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  hook constant jsonb := nullif(options -> 'on_failure', 'null');
+  upgraded_at constant timestamptz := (
+    select timestamptz 'epoch' + t.last_value * interval '1 microsecond' from task_options_from t);
+  given job_request;
+  resolved job_request;
+  chosen job_request;
+  lease record;
+  held record;
+  origin record;
+  own_attempts integer;
+  lacks_hook boolean;
+  may_enqueue boolean;
+  with_context jsonb;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('apply_task_options');
+  end if;
+  -- 1. Check the arguments.
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}'), _check_options(_without_keys(options,
+    '{max_attempts, retry_for, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, on_failure}'));
+  begin
+    given := jsonb_populate_record(given, nullif(options, 'null'));
+  exception when data_exception then
+    raise exception 'options has an invalid value'
+      using errcode = '22023', detail = left(sqlerrm, 200);
+  end;
+  given.options := options;
+  given := _checked_request(given);
+  resolved := case when _retry_for_option(options) is null then given
+    else _apply_retry_for(null, given) end;
+  if hook is not null then
+    perform _follow_up_request(hook);
+  end if;
+
+  for lease in select distinct u.id, u.token from unnest(job_ids, tokens) u (id, token) order by 1
+  loop
+    -- 2. Lock the job, unless it must keep its options.
+    select j.headers, j.redrives, j.max_attempts into held
+    from job j
+    where j.id = lease.id and j.token = lease.token and j.lease_until > _now()
+      and j.enqueued_at > upgraded_at and j.headers -> 'task_options' is distinct from 'false'
+    for no key update;
+    continue when not found;
+    select s.changed_at, s.max_attempts into origin
+    from schedule s where s.name = (held.headers ->> 'schedule') collate "C";
+    continue when origin.changed_at <= upgraded_at;
+    -- The limit that _enqueue_tick gives a frequent schedule only stands in for the queue's.
+    own_attempts := case when found and origin.max_attempts is null
+      then nullif(held.max_attempts, _frequent_attempts()) else held.max_attempts end;
+
+    -- 3. Store on_failure. It adds a job to any queue, which only a producer may do.
+    lacks_hook := hook is not null and _failure_hook(lease.id, held.redrives) is null;
+    if lacks_hook then
+      may_enqueue := coalesce(may_enqueue, _caller_has('producer'));
+    end if;
+    if lacks_hook and may_enqueue then
+      -- The follow-up job needs the context of the job's producer, such as a tenant.
+      with_context := jsonb_set(hook, '{headers}',
+        coalesce(held.headers, '{}') - '{task,cost,topic,schedule,tick}'::text[]
+          || coalesce(nullif(hook -> 'headers', 'null'), '{}'));
+      perform _store_side_options(array[lease.id], jsonb_build_object('on_failure',
+        case when _fits(with_context, _max_follow_up_bytes()) then with_context else hook end));
+      held.redrives := coalesce(held.redrives, 0);
+    end if;
+
+    -- 4. Store the retry settings. Both retry_for and max_attempts say when the retries end, so the
+    -- job's own max_attempts discards retry_for.
+    chosen := case when own_attempts is null then resolved else given end;
+    chosen.max_attempts := coalesce(own_attempts, chosen.max_attempts, held.max_attempts);
+    update job j
+    set max_attempts = chosen.max_attempts, redrives = held.redrives,
+      retry_backoff = coalesce(j.retry_backoff, chosen.retry_backoff),
+      retry_factor = coalesce(j.retry_factor, chosen.retry_factor),
+      retry_delay = coalesce(j.retry_delay, chosen.retry_delay),
+      retry_max_delay = coalesce(j.retry_max_delay, chosen.retry_max_delay),
+      retry_jitter = coalesce(j.retry_jitter, chosen.retry_jitter)
+    where j.id = lease.id
+    returning j.id,
+      coalesce(j.max_attempts, (select q.max_attempts from queue q where q.version = j.settings))
+    into job_id, max_attempts;
+    on_failure_denied := lacks_hook and not may_enqueue;
+    return next;
+  end loop;
+end
+$$;
+
+create or replace function backlog_limits()
+returns table (queue text, reason text, detail text)
+language plpgsql
+stable
+security definer
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
@@ -39448,155 +40657,1567 @@ declare
   clock constant timestamptz := _now();
 begin
   return query
-  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
-    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
-      c.id, c.parent_id),
-    'Give children another group, or use wait_for_children. To let them run now, signal the '
-    'parent, or raise the limit with set_group_limits.'
-  from queue q
-  cross join lateral (
-    select child.id, child.parent_id
-    from (
-      select j.id, j.group_key, j.linked, j.run_at from job j
-      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
-      limit 1000
-    ) p
-    cross join lateral (
-      select l.on_id from link l
-      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
-      limit 100
-    ) l
-    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
-    cross join lateral (select (x.j).*) child
-    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
-      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
-        and e.blocking_job_id = p.id and _is_in_wait(p.id))
-    limit 1
-  ) c
+  select q.name collate "default", h.reason, h.detail
+  from queue q, _holding_limits(q, clock) h
   where q.current
+    -- A group has a row only if its jobs wait, and they need not be ready.
+    and (h.reason in ('group paused', 'group rate limit')
+      or exists (select from _ready_jobs(q.id, 1, clock)))
+  order by q.name, h.reason, h.detail collate "C";
+end
+$$;
+
+create or replace function count_children(job_ids bigint[])
+returns table (
+  job_id bigint,
+  total bigint,
+  unfinished bigint,
+  suspended bigint,
+  dead bigint,
+  cancelled bigint
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_not_null('job_ids', job_ids);
+  return query
+  select l.job_id, count(*), count(*) filter (where l.outcome is null),
+    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
+    count(*) filter (where l.outcome = 'dead'), count(*) filter (where l.outcome = 'cancelled')
+  from link l
+  left join lateral (
+    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
+  ) j on l.outcome is null
+  where l.job_id = any (job_ids) and l.child
+  group by l.job_id
+  order by l.job_id;
+end
+$$;
+
+create or replace function create_limit(name text, amount bigint, per interval)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_caller('create_limit');
+  if (name collate "C" ~ '^[A-Za-z0-9_.:/-]{1,100}$') is not true then
+    raise exception 'limit name is not valid'
+      using errcode = '22023',
+        detail = coalesce('limit "' || left(name, 200) || '"', 'name is null'),
+        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
+  elsif (amount between 1 and _max_cost()) is not true then
+    raise exception 'amount is out of range'
+      using errcode = '22023',
+        detail = 'amount = ' || coalesce(amount::text, 'null'),
+        hint = format('The range is 1 to %s. To stop all claims, use pause_limit.', _max_cost());
+  end if;
+  perform _check_not_null('per', per), _check_lease('per', per);
+  insert into named_limit (name, amount, per)
+  select name, amount, _fixed_interval(per)
+  -- ON CONFLICT alone would wait for a transaction that changes the limit.
+  where not exists (select from named_limit l where l.name = name collate "C")
+  on conflict do nothing;
+  return found;
+end
+$$;
+
+create or replace function drop_limit(name text)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  used_by text;
+begin
+  perform _check_caller('drop_limit');
+  perform _require_read_committed('dropping a limit');
+  -- This waits for a transaction that attaches the limit, so that the test below sees its queue.
+  delete from named_limit l where l.name = name collate "C";
+  if not found then
+    perform _require_limits(array[name]);
+    return;
+  end if;
+  select min(q.name) into used_by from _queues_of_limits(array[name]) q;
+  if used_by is not null then
+    raise exception 'cannot drop a limit that a queue uses'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" uses limit "%s"', used_by, name),
+        hint = 'First change the queue''s option limits with alter_queue.';
+  end if;
+  delete from limit_pause p where p.name = name collate "C";
+  -- A locked row is being replaced by a claim that began while its queue had the limit.
+  delete from limit_usage u where u.ctid = any (array(
+    select x.ctid from limit_usage x where x.name = name collate "C" for update skip locked));
+end
+$$;
+
+create or replace function get_queue_limits(queues text[])
+returns table (queue text, rate_limit integer, group_rate_limit integer, limits text[])
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_queue_list(queues);
+  return query
+  select q.name collate "default", q.rate_limit,
+    (select nullif(o.value::integer, unlimited()) from queue_option o
+      where o.queue_id = q.id and o.name = 'group_rate_limit'),
+    (select * from _queue_limits(q.id))
+  from queue q
+  where q.name = any (queues collate "C") and q.current
   order by q.name;
 end
 $$;
 
-create or replace function _choose_for_round(
-  target queue,
-  n integer,
-  max_bytes bigint,
-  linked boolean,
-  together boolean,
-  round integer,
-  inout use_round_robin boolean,
-  out free bigint[],
-  out candidates tid[],
-  out clock timestamptz,
-  out skipped_jobs integer,
-  out reached_target boolean,
-  out jobs_may_remain boolean,
-  out states group_state[],
-  out ids bigint[],
-  out keys text[]
+create or replace function list_limits()
+returns table (
+  name text,
+  amount bigint,
+  per interval,
+  used bigint,
+  paused boolean,
+  paused_until timestamptz,
+  queues text[],
+  waiting text[]
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  -- One scan of the queues for all limits, since each tenant may have a queue and a limit.
+  queues_by_limit constant jsonb := (
+    select jsonb_object_agg(x.name, x.queues)
+    from (
+      select n.name, jsonb_agg(q.name order by q.name) as queues
+      from queue q, _queue_limits(q.id) l (names), unnest(l.names) n (name)
+      where q.current
+      group by n.name
+    ) x);
+begin
+  return query
+  select n.name collate "default", l.amount, l.per, l.used, l.paused_until is not null,
+    nullif(l.paused_until, 'infinity'),
+    array(select jsonb_array_elements_text(queues_by_limit -> n.name)),
+    array(
+      select (select q.name collate "default" from queue q where q.id = p.queue_id and q.current)
+      from unnest(l.line) p
+      where _is_valid_place(p, clock)
+      order by p.priority desc, p.since, p.queue_id)
+  from named_limit n
+  cross join lateral _limit_state(n.name, clock) l
+  order by n.name;
+end
+$$;
+
+create or replace function pause_limit(name text, duration interval default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_limit');
+  end if;
+  return pause_limits(array[name], duration);
+end
+$$;
+
+create or replace function pause_limits(names text[], duration interval default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  pause_end constant timestamptz := _checked_pause_end(null, duration, clock);
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_limits');
+  end if;
+  perform _check_not_null('names', names), _require_limits(names);
+  if pause_end > clock then
+    insert into limit_pause as p (name, until)
+    select distinct u.name collate "C", pause_end from unnest(names) u (name) order by 1
+    on conflict (name) do update set until = excluded.until where p.until < excluded.until;
+    return found;
+  end if;
+
+  delete from limit_pause p
+  where p.name = any (array(
+    select x.name from limit_pause x
+    where x.name = any (names collate "C") and x.until > clock
+    order by x.name
+    for update));
+  if not found then
+    return false;
+  end if;
+  perform _notify_if_idle(q.id) from _queues_of_limits(names) q;
+  return true;
+end
+$$;
+
+create or replace function set_limit(name text, amount bigint, per interval)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_caller('set_limit');
+  if create_limit(name, amount, per) then
+    return true;
+  end if;
+  update named_limit l
+  set amount = amount, per = _fixed_interval(per)
+  where l.name = name collate "C" and (l.amount, l.per) <> (amount, _fixed_interval(per));
+  if not found then
+    return false;
+  end if;
+  -- Idle consumers sleep until the time that the old values allowed.
+  perform _notify_if_idle(q.id) from _queues_of_limits(array[name]) q;
+  return true;
+end
+$$;
+
+create or replace view named_limits as
+select l.name, l.amount, l.per, l.used, l.paused, l.paused_until, l.queues, l.waiting
+from list_limits() l;
+
+create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
+returns boolean
+language sql
+immutable
+return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
+
+create or replace function _kept_lane(lane_id bigint)
+returns setof lane
+language sql
+stable
+as $$
+  select * from lane l where l.id = _kept_lane.lane_id and l.xmax = 0
+$$;
+
+create or replace function _debounce_run_at(
+  clock timestamptz,
+  quiet interval,
+  deadline timestamptz,
+  old_run_at timestamptz
+)
+returns timestamptz
+language sql
+immutable
+return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
+  else least(clock, old_run_at) end;
+
+create or replace function _error_pattern(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(regexp_replace(
+  _error_message(error) collate "C",
+  '[[:xdigit:]]{8}(<question mark>:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|[[:<:]](<question mark>:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(<question mark>:[.,][0-9]+)*',
+  '#', 'g'), 200), E' \t' || chr(13)), '');
+
+create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
+returns table (job_id bigint, job_state text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query select * from _search_jobs(filter, after, n);
+end
+$$;
+
+create or replace function _drop_legacy_tables()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '100 ms'
+as $$
+declare
+  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
+  -- whose snapshots have the deleted rows and not their copies.
+  rows_are_unused constant boolean := _is_read_committed()
+    and current_setting('pgq_install.committed', true) is distinct from '0012';
+  part regclass;
+begin
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_legacy'::regclass
+      and not _is_subscriber()
+      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
+  loop
+    -- Readers lock the parent first, so none can then be waiting for a child.
+    lock table only done_job_legacy in access exclusive mode;
+    begin
+      execute format('drop table %s', part);
+    exception when dependent_objects_still_exist then
+      null;
+    end;
+  end loop;
+exception when lock_not_available or deadlock_detected then
+  null;
+end
+$$;
+
+create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if one_per_group then
+    return array(
+      select x.ctid
+      from job x
+      where x.ctid = any (candidates || array(
+        select y.ctid from job y where y.id = any (free) and y.group_key is null))
+      order by x.lane_id desc, x.run_at, x.id);
+  end if;
+  return array(
+    with candidate as (
+      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
+      from job x where x.id = any (free) and x.group_key is null
+      union all
+      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
+      from unnest(candidates) with ordinality u (ctid, idx)
+      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
+    ), ranked as (
+      select c.*,
+        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
+          as turn,
+        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
+      from candidate c
+    )
+    select r.ctid
+    from ranked r
+    join ranked s on s.rank = r.turn and s.key = r.key
+    order by s.lane_id desc, s.run_at, s.id
+  );
+end
+$$;
+
+create or replace function _backlog_hint(queue_id bigint, usual text)
+returns setof text
+language sql
+stable
+as $$
+  select case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    when _is_paused(target.id, target.paused)
+    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
+    else usual end
+  from queue target
+  where target.id = queue_id and target.current
+$$;
+
+create or replace function _call_enqueue(
+  queue text,
+  r job_request,
+  out job_id bigint,
+  out outcome text
 )
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  -- One statement, because most queues have none of these rows.
-  features constant text[] := array(
-    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
-    union all
-    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
-  limited constant boolean := features && '{group_rate_limit,group_setting}';
-  front record;
-  within record;
-  several boolean := target.group_limit > 1;
-  shares integer[];
-  grouped tid[];
-  ungrouped bigint[];
-  tail timestamptz;
+  result constant record := enqueue(
+    queue, r.payload, r.priority, r.delay, r.run_at, r.max_attempts, r.visibility_timeout,
+    r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
+    r.group_key, r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait, r.parent_id,
+    r.depends_on, r.on_dead, r.headers, r.options);
 begin
-  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
-  -- claim_group to the next round, which scans in order.
-  if use_round_robin or round = 1 and 'group_order' = any (features) then
-    use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
-    free := '{}';
-    candidates := front.candidates;
-    grouped := candidates;
-    states := front.states;
-    several := several or limited;
-    jobs_may_remain := true;
-    clock := _now();
-    tail := case when together then _queue_tail(target.id, clock) end;
-  else
-    clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
-    perform _spend_locks(cardinality(front.groups));
-    free := front.free;
-    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-    tail := _queue_tail(target.id, clock);
-    jobs_may_remain := front.reached_target;
-    if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
-    end if;
-    if linked then
-      perform _evaluate_group_heads(target, front.groups);
-    end if;
-    -- test point: grouped claim clock
-    clock := _now();
-    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
-    if limited or several then
-      shares := case when front.reached_target then front.shares
-        else array_fill(n, array[cardinality(front.groups)]) end;
-      if limited then
-        within := _next_within_limits(target, front.groups, shares, tail, clock);
-        candidates := within.candidates;
-        several := within.several;
-        states := within.states;
-      else
-        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
-      end if;
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
+create or replace function _expires_for(queue_id bigint, lane_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
+    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
+  ), false);
+end
+$$;
+
+create or replace function _flag_queue_side_rows(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _add_lane(_lane_id(queue_id), linked => true);
+end
+$$;
+
+create or replace function _rollout_period()
+returns interval
+language sql
+immutable
+return interval '1 hour';
+
+create or replace function _schedule_from_json(definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  given record;
+  unknown text;
+begin
+  select * into given
+  from jsonb_to_record(definition) r (
+    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
+    misfire_window interval, overlap text, priority integer, max_attempts integer,
+    visibility_timeout interval, expires_in interval, retry_backoff text,
+    retry_factor double precision, retry_delay interval, retry_max_delay interval,
+    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
+  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) <question mark> k;
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  end if;
+  return schedule(
+    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
+    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
+    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
+end
+$$;
+
+create or replace function _spread_clock(clock timestamptz, n integer)
+returns timestamptz[]
+language sql
+stable
+return array(
+  select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
+
+create or replace function _sweep_job_retentions(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from job_retention r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from job_retention r
+  where r.ctid = any (due)
+    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
+  update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _has_outlasted_children(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from link l where l.job_id = job_id and l.child offset 0)
+    and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
+end
+$$;
+
+create or replace function _try_lock_in_order(
+  candidates tid[],
+  grouped tid[],
+  n integer,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  locked tid[] := _try_lock_ready(candidates, n, clock);
+  candidate record;
+  blocked text[] := array[]::text[];
+  all_blocked boolean := false;
+begin
+  if locked = candidates[1:cardinality(locked)] then
+    return locked;
+  end if;
+  locked := '{}';
+  for candidate in
+    select u.ctid, j.group_key, j.id is null as has_changed
+    from unnest(candidates) u (ctid)
+    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
+  loop
+    if candidate.has_changed then
+      all_blocked := all_blocked or candidate.ctid = any (grouped);
+    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
+    then
+      continue;
+    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
+      blocked := blocked || candidate.group_key;
     else
-      candidates := _first_in_groups(target, front.groups, tail, clock);
+      locked := locked || candidate.ctid;
+      exit when cardinality(locked) = n;
     end if;
-    if round > 2 or several then
-      -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
-      ungrouped := free;
-      free := '{}';
+  end loop;
+  return locked;
+end
+$$;
+
+create or replace function _sweep_failure_hooks(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select h.ctid from failure_hook h
+    where h.sweep_at <= clock
+    order by h.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from failure_hook h
+  where h.ctid = any (due)
+    and not exists (select from _stored_job(h.job_id, clock) j where j.state <> 'acked' offset 0);
+  update failure_hook h set sweep_at = clock + interval '6 hours' where h.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_step_failures(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from step_failure f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from step_failure f
+  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
+  update step_failure f
+  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
+  where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_locks_tried()
+returns integer
+language sql
+stable
+return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
+
+create or replace function _count_sweep_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
+
+create or replace function _declaration_status(
+  list schedule_declaration,
+  out in_force boolean,
+  out replaced_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  in_force := exists (
+    select from schedule_declaration d
+    where d.application = list.application and d.outline = list.outline and d.replaced_at is null);
+  select max(d.replaced_at) into replaced_at
+  from schedule_declaration d
+  where d.application = list.application and d.outline = list.outline
+    -- Payloads and headers may differ at each start of the same code, so they only distinguish
+    -- lists whose outline is in force.
+    and (d.digest = list.digest or not in_force);
+end
+$$;
+
+create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed constant boolean := _schedule_from_json(definition);
+begin
+  insert into schedule_owner
+  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
+  from schedule s where s.name = definition ->> 'name'
+  on conflict (schedule) do update
+  set (application, queues, digest, state, changed_at) = (
+    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+  where schedule_owner is distinct from excluded;
+  -- schedule has deleted the previous row.
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
+  return changed;
+end
+$$;
+
+create or replace function _exhaustion_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  errors text[] := _expiry_errors(job_ids);
+  crash_error text;
+begin
+  for i in 1..coalesce(cardinality(job_ids), 0) loop
+    crash_error := _max_crashes_error(job_ids[i]);
+    if crash_error is not null then
+      errors[i] := crash_error;
+      -- The job's own worker is gone, so only the caller can log this death.
+      raise warning 'dead-lettering job %', job_ids[i]
+        using errcode = '01JQ1', detail = crash_error;
     end if;
+  end loop;
+  return errors;
+end
+$$;
+
+create or replace function _forget_old_declarations(clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  cutoff constant timestamptz := clock - interval '30 days';
+begin
+  delete from schedule_declaration d where d.replaced_at < cutoff;
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < cutoff;
+end
+$$;
+
+create or replace function _group_limits_swept_until()
+returns timestamptz
+language sql
+stable
+return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
+
+create or replace function _has_retry_formula(seconds double precision)
+returns boolean
+language sql
+immutable
+return seconds >= 80 and seconds = ceil(seconds);
+
+create or replace function _import_lines_read()
+returns bigint
+language sql
+stable
+return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
+
+create or replace function _is_same_application(
+  list schedule_declaration,
+  application text,
+  queues text[]
+)
+returns boolean
+language sql
+immutable
+return application = (list).application collate "C"
+  and coalesce(queues && (list).queues collate "C", true);
+
+create or replace function _longest_retry_delay(seconds double precision)
+returns double precision
+language sql
+immutable
+return least(seconds / 8, 3600);
+
+create or replace function _maintenance_failed_at(queue_id bigint)
+returns timestamptz
+language sql
+stable
+return to_timestamp(
+  nullif(current_setting(_setting_name('failed_' || queue_id::text), true), '')::double precision);
+
+create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
+returns boolean
+language sql
+stable
+return width_bucket(
+  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
+
+create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
+returns schedule_declaration
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  sorted_queues constant text[] := array(select q from unnest(queues) q order by q collate "C");
+  list schedule_declaration;
+begin
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
   end if;
-  -- 2. If a group can have several candidates, none may overtake one that is locked.
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
   end if;
-  -- 3. For claim_group, replace the candidates with one batch.
-  if together and cardinality(candidates) > 0 then
-    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
-    clock := _now();
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
   end if;
-  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
-  -- claims do not count.
-  if n > 1 and max_bytes is not null then
-    if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
-      free := '{}';
-    end if;
-    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+
+  list.application := application;
+  list.queues := queues;
+  list.schedules := names;
+  list.digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d), sorted_queues));
+  list.outline := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
+    sorted_queues));
+  return list;
+end
+$$;
+
+create or replace function _prune_schedule(schedule_name text, clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  pruned schedule;
+begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
+  delete from schedule s using schedule_owner o
+  where s.name = schedule_name collate "C" and o.schedule = s.name
+    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
+    and o.changed_at = s.changed_at
+  returning s.* into pruned;
+  if not found then
+    return false;
   end if;
-  skipped_jobs := front.skipped_jobs;
-  reached_target := front.reached_target;
-  if states is not null then
-    select array_agg(j.id), array_agg(j.group_key) into ids, keys
-    from job j where j.ctid = any (candidates);
+  -- A paused schedule is still paused if it is created again.
+  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
+  delete from schedule_option o where o.schedule = pruned.name;
+  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
+  return true;
+end
+$$;
+
+create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
+
+create or replace function _record_group_limit_sweep(until timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
+
+create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('failed_' || queue_id::text), extract(epoch from clock)::text, false);
+
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
+  crashed bigint[];
+  stopped bigint[];
+begin
+  if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop, or has reported an outage.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
+    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    attempt = j.attempt - (j.id = any (refunded))::integer,
+    lease_until = null,
+    worker = null,
+    turn = case
+      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
+      when j.turn is null then case
+        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
+        then _turn_queued() end
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    children = case
+      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
+      else j.children end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+create or replace function _schedule_retries(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  clock timestamptz
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  retried bigint[];
+  ambiguous bigint[];
+begin
+  with updated as (
+    update job j
+    set run_at = stamp + coalesce(
+        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
+        _backoff(
+          j.attempt,
+          coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor),
+          coalesce(j.retry_delay, q.retry_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+          coalesce(j.retry_jitter, q.retry_jitter))),
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null,
+      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
+    from queue q
+    where q.version = j.settings
+      and j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    returning j.id, j.last_error
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into retried, ambiguous
+  from updated u;
+
+  -- These jobs have the error text of an expired lease, but must not count as crashed.
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
+  return retried;
+end
+$$;
+
+create or replace function _set_import_lines_read(n bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('import'), n::text, true);
+
+create or replace function _set_sweep_position(after_id bigint, work_left boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A sequence holds only one number, so its sign stores work_left.
+  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
+end
+$$;
+
+create or replace function _sweep_follow_ups(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from follow_up f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from follow_up f
+  where f.ctid = any (due)
+    and not exists (select from _stored_job(f.job_id, clock) offset 0)
+    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
+  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_position(out after_id bigint, out work_left boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+begin
+  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
+end
+$$;
+
+create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
+returns boolean
+language sql
+volatile
+return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
+  is not distinct from unix_second::text;
+
+create or replace function _sweep_retry_states(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from retry_state s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from retry_state s
+  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
+  update retry_state s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _with_postponed_side_rows(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select s.job_id from attempt_start s where s.job_id = any (ids)
+    union
+    select e.job_id from job_error e where e.job_id = any (ids)
+    union
+    select s.job_id from job_step s where s.job_id = any (ids)
+    union
+    select f.job_id from step_failure f where f.job_id = any (ids)
+    union
+    select s.job_id from retry_state s where s.job_id = any (ids)
+    union
+    -- _sweep_discarded_jobs sets the time to -infinity.
+    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
+end
+$$;
+
+create or replace function _ended_by_lease(error text)
+returns text
+language sql
+immutable
+return case
+  when error = _expiry_error() or starts_with(error, 'max_crashes reached: ') then 'expiry'
+  when starts_with(error, 'max_run_time of ') then 'max_run_time'
+end;
+
+create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  other constant text := (
+    select o.application
+    from schedule_owner o
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
+      and o.queues is null and o.application <> list.application
+      and o.digest <> _json_digest(definition)
+      and not exists (select from dormant_schedules d where d.name = s.name));
+begin
+  if other is not null then
+    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
+      using errcode = 'JQ004',
+        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
+          '--force-schedules, or call declare_schedules with force.', list.application);
   end if;
 end
 $$;
 
-create or replace function _claim_in_rounds(
+create or replace function _declaration_items(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
+  awaits_dormancy boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned',
+    t.queues is not null and t.dormant_since is null
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and not name_is_shared
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join declared_schedule t on t.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+create or replace function _delete_dormant_schedules(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  dormant text;
+begin
+  for dormant in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.schedule = any (names collate "C") and d.dormant_since is not null
+    for update skip locked
+  loop
+    perform _prune_schedule(dormant, _now());
+    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
+    delete from schedule_owner o where o.schedule = dormant collate "C";
+  end loop;
+end
+$$;
+
+create or replace function _fail_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out dead bigint[],
+  out cancelled bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+  has_keys boolean;
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    bool_or(x.dedup_key is not null)
+  into failed, failed_errors, dead, has_keys
+  from (
+    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+  if has_keys then
+    cancelled := _cancel_superseded(failed, failed_errors);
+    dead := _without_ids(dead, cancelled);
+  end if;
+  if dead is not null then
+    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
+      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
+  end if;
+end
+$$;
+
+create or replace function _has_successor(declared declared_schedule, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule s
+    join schedule_owner o on o.schedule = s.name
+    join schedule_report successor on successor.application = o.application
+    where s.name = declared.schedule and _serves_queue(successor.queues, s.queue)
+      and successor.silent_at > clock and isfinite(successor.silent_at)
+      -- Unrelated services may have one default name. Its later worker must therefore have taken
+      -- over the queue, and declare a schedule for it that the last declarer lacked.
+      and (o.state = 'undeclared' or exists (
+        select from schedule_report declarer
+        join schedule other on successor.schedules <question mark> other.name and other.queue = s.queue
+        where declarer.instance = declared.instance and _serves_queue(declarer.queues, s.queue)
+          and declarer.first_seen_at < successor.first_seen_at
+          and not declarer.schedules <question mark> other.name)));
+end
+$$;
+
+create or replace function _move_legacy_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  with moved as (delete from done_job_legacy d where true returning d.*)
+  insert into done_job select * from moved m where m.keep_until > (select _now())
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _put_list_in_force(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    -- The name of an application may differ between two versions of its code, so a list under any
+    -- name is replaced if one of its schedules has changed.
+    and (d.schedules && changed collate "C"
+      or not name_is_shared and _is_same_application(list, d.application, d.queues));
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+create or replace function _record_declarer(report schedule_report, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+  taken text;
+begin
+  for taken in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where report.schedules <question mark> d.schedule
+      and (d.dormant_since is not null or not exists (
+        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
+    for update skip locked
+  loop
+    perform _revive_schedule(taken);
+    update declared_schedule d set instance = report.instance, queues = report.queues
+    where d.schedule = taken collate "C";
+  end loop;
+
+  -- Workers of earlier releases did not report their schedules. A worker of the same application
+  -- supplies the queues, unless they were stored. A default name must also match by its queue.
+  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
+  from schedule_owner o
+  where o.schedule = d.schedule and d.schedule = any (array(
+    select u.schedule
+    from declared_schedule u
+    join schedule_owner w on w.schedule = u.schedule
+    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
+    where u.queues is null and u.declared_at < clock - report_delay
+      and w.application = report.application
+      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
+    for update of u skip locked));
+end
+$$;
+
+create or replace function _restart_period(
+  declared declared_schedule,
+  declarer_is_silent boolean,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- A named application has declared a list without it, so this is no restart.
+  if exists (
+    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
+  then
+    return interval '0';
+  end if;
+
+  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
+  -- not repeat its ticks. The period is not zero, because two services may have one default name.
+  if exists (
+    select from schedule_report r
+    join schedule_owner o on o.application = r.application and not r.schedules <question mark> o.schedule
+    join schedule added on added.name = o.schedule
+    join schedule s on s.name = declared.schedule and s.queue = added.queue
+    where r.instance = declared.instance
+      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
+  then
+    return interval '10 seconds';
+  end if;
+
+  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
+end
+$$;
+
+create or replace function _review_schedule(
+  declared declared_schedule,
+  prune boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declarers record;
+begin
+  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
+  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
+  into declarers
+  from (
+    select r.silent_at from schedule_report r
+    where not r.stopped and r.schedules <question mark> declared.schedule
+    union all
+    -- A worker that started later would have revived the schedule by declaring it.
+    select u.silent_at from _unreported_declarers(declared) u
+    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
+  ) w;
+
+  if declarers.any_live then
+    perform
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where d.schedule = declared.schedule and d.dormant_since is not null
+    for update skip locked;
+    -- In the select list above, the call would precede the locks, and could wait for them.
+    if found then
+      perform _revive_schedule(declared.schedule);
+    end if;
+    return;
+  end if;
+
+  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
+    select from unnest(declared.queues) q
+    where not exists (
+      -- A worker without regular reports may have crashed long ago.
+      select from schedule_report r
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
+  then
+    update declared_schedule d
+    set dormant_since = clock,
+      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
+    where d.schedule = (
+      -- A worker may have declared the schedule since the caller read the row.
+      select u.schedule from declared_schedule u
+      where u.schedule = declared.schedule and u is not distinct from declared
+      for update skip locked);
+  end if;
+
+  if prune and (not declarers.any_left or declared.restart_until <= clock) then
+    perform _delete_dormant_schedules(array[declared.schedule]);
+  end if;
+end
+$$;
+
+create or replace function _revive_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  dormant declared_schedule;
+  revived schedule;
+begin
+  select * into dormant from declared_schedule d
+  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
+  for update;
+  if not found then
+    return;
+  end if;
+  update declared_schedule d set dormant_since = null, restart_until = null
+  where d.schedule = dormant.schedule;
+  select * into revived from schedule s
+  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
+  for update;
+  if not found then
+    return;
+  end if;
+  if clock >= dormant.restart_until and revived.tick_at < clock then
+    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
+  end if;
+  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
+  where s.name = revived.name;
+  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
+  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
+end
+$$;
+
+create or replace function _run_claim_rounds(
   queue text,
   worker text,
   n integer,
@@ -39604,7 +42225,8 @@ create or replace function _claim_in_rounds(
   max_bytes bigint,
   together boolean,
   popping boolean,
-  has_side_rows boolean
+  has_side_rows boolean,
+  write_limit bigint
 )
 returns setof claimed_job
 language plpgsql
@@ -39634,18 +42256,18 @@ begin
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
-  perform _reserve_writes(n);
+  write_limit := _write_limit_for(n, write_limit);
 
   for round in 1..max_rounds loop
-    -- Once the write budget is spent, one more round scans further instead of parking. The next
-    -- claim continues. Round robin needs no budget, because it passes a backlog.
-    is_last_round := round > 1 and _writes_left() = 0;
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
 
     -- 1. Select candidates and lock their groups.
-    chosen := _choose_for_round(
-      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+    chosen := _choose_candidates(
+      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
 
-    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
     -- test point: grouped claim update
     return query
     with claimed as (
@@ -39656,12 +42278,12 @@ begin
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_in_rounds.worker,
+        worker = _run_claim_rounds.worker,
         lease_until = least(
           chosen.clock + coalesce(
-            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
-              _claim_in_rounds.worker, chosen.clock)),
-            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
+              _run_claim_rounds.worker, chosen.clock)),
+            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
             _job_timeout(j, target.version, target.visibility_timeout)),
           _attempt_deadline(j, run_time, chosen.clock, popping))
       where j.ctid = any (array(
@@ -39692,7 +42314,7 @@ begin
         j.parent_id, j.children
     )
     select
-      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
       coalesce(
         c.max_attempts,
         case when c.settings = target.version then target.max_attempts
@@ -39705,9 +42327,14 @@ begin
     -- One suspect affects all rows, because the later jobs of its group are released with it.
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
-    order by case when together then coalesce(c.resume_at, c.run_at) end,
-      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by coalesce(c.resume_at, c.run_at), c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      coalesce(c.resume_at, c.run_at), c.id;
     get diagnostics taken = row_count;
 
     -- 3. Apply the pauses and rates of the groups, if the queue has any.
@@ -39718,7 +42345,8 @@ begin
           select j.group_key from job j
           where j.id = any (chosen.ids) and j.lease_until is not null);
       end if;
-      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
       if applied.limits_moved_jobs then
         chosen.reached_target := false;
         chosen.jobs_may_remain := true;
@@ -39735,9 +42363,9 @@ begin
     exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
     parking_moved_jobs := false;
     if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
     then
-      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
     end if;
 
     -- 5. Repeat if another scan may find the missing jobs.
@@ -39750,722 +42378,23 @@ begin
 end
 $$;
 
-create or replace function _claim_jobs(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint default null,
-  together boolean default false,
-  popping boolean default false,
-  continuing boolean default false
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target record;
-  clock timestamptz;
-  taken integer;
-begin
-  -- 1. Check the arguments, and read and maintain the queue.
-  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
-  if target.max_jobs is null then
-    return;
-  end if;
-
-  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
-  if target.has_limits then
-    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
-  elsif target.has_groups or together then
-    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
-  else
-    clock := _now();
-    -- test point: claim update
-    return query
-    with claimed as (
-      -- No index has these columns, so the update is HOT.
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        worker = _claim_jobs.worker,
-        lease_until = least(
-          clock + coalesce(
-            -- The start of an attempt is computed from lease_until and the job's timeout. So a
-            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
-            (select _note_custom_lease(
-              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
-            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
-            _job_timeout(j, target.version, target.default_timeout)),
-          -- No lease outlasts max_run_time.
-          _attempt_deadline(j, target.max_run_time, clock, popping))
-      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
-      -- since the statement's snapshot is left for the next claim.
-      where j.ctid = any (array(
-        select ready.ctid
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc  -- Each priority has a lane. The highest comes first.
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
-        cross join lateral (
-          select r.ctid from job r
-          where r.lane_id = lane.id
-            and r.lane_id > 0  -- The predicate of the index job_claim.
-            -- Starting at the watermark skips the index entries of finished jobs.
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and r.run_at <= clock
-            -- test point: claim lease check
-            and r.lease_until is null  -- Maintenance recovers expired leases.
-            and r.turn is null  -- The job has no group and waits for no other job.
-            and (r.expires_at is null or r.expires_at > clock)
-          order by r.run_at, r.id
-          limit target.max_jobs
-          for update skip locked
-        ) ready
-        limit target.max_jobs))
-      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
-        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = j.settings) end),
-        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
-        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
-    )
-    select * from claimed c
-    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
-    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
-      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
-    order by c.priority desc, c.run_at, c.id;
-  end if;
-
-  -- 3. Claim other jobs in place of the suspects that stage 2 released.
-  if _suspect_threshold() is not null and not continuing then
-    get diagnostics taken = row_count;
-    return query select * from _claim_after_suspects(
-      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
-  end if;
-end
-$$;
-
-create or replace function _claim_listed_queue(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  missing_ok boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  -- An exception block starts a subtransaction, which a named queue does not need.
-  if not missing_ok then
-    return query
-    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
-    return;
-  end if;
-  begin
-    -- test point: claim matched queue
-    return query
-    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
-  exception when sqlstate 'JQ001' then
-    -- _claim_jobs raises the error before it returns any row.
-    return;
-  end;
-end
-$$;
-
-create or replace function _claim_within_limits(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  reserved_locks constant integer := 400;
-  target constant queue := _find_queue(queue);
-  state throttle;
-begin
-  if target.paused then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  -- A call that claims from many queues reserves most of its locks for those that can start a job.
-  if _locks_left() < reserved_locks then
-    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
-      return;
-    end if;
-  end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
-  if n < 1 or state.queue_id is null then
-    return;
-  end if;
-  return query
-  with claimed as materialized (
-    select * from _claim_in_rounds(
-      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
-  ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
-    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
-      -- count for one interval from the end of that hundredth.
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
-    from claimed c
-    having count(*) > 0
-  ), superseded as (
-    delete from throttle t
-    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
-  )
-  select * from claimed;
-end
-$$;
-
-create or replace function _deferred_link_flags()
-returns bigint[]
-language sql
-stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
-
-create or replace function _expired_legacy_tables(before_day date)
-returns regclass[]
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return array(
-    select c.oid::regclass
-    from pg_inherits i
-    join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job_legacy'::regclass
-      and c.relname ~ '^done_job_[0-9]{8}$'
-      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
-end
-$$;
-
-create or replace function _lock_jobs_to_recover(
-  lane_id bigint,
-  bounds mark,
-  n integer,
-  n_past_head integer,
-  clock timestamptz,
-  out retryable bigint[],
-  out exhausted bigint[],
-  out late bigint[]
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  with candidates as (
-    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
-    select j.id, j.run_at, j.expires_at
-    from job j
-    where j.lane_id = _lock_jobs_to_recover.lane_id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
-      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
-    -- A job behind a longer run of expired jobs waits until that run shrinks.
-    limit n::bigint + _max_expired_run()
-  ), below_head as (
-    select locked.*
-    from candidates seen
-    cross join lateral (
-      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-      from job j
-      where j.id = seen.id
-        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
-        and j.run_at = seen.run_at
-        and (j.lease_until is null or j.lease_until <= clock)
-      for update of j skip locked
-    ) locked
-    -- Jobs past expires_at are left to _dead_letter_expired.
-    where seen.expires_at is null or seen.expires_at > clock
-    limit n
-  ), past_head as (
-    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-    from job j
-    where j.id = any (_expired_leases_past_head(
-        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
-      -- Under the lock, this excludes a lease that was concurrently renewed.
-      and j.lease_until <= clock
-    for update of j skip locked
-  ), classified as materialized (
-    select l.id, l.lease_until is not null as claimed,
-      l.attempt >= coalesce(
-        l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings))
-      -- No max_crashes is low enough for an earlier attempt.
-      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
-      as last_attempt
-    from (select * from below_head union all select * from past_head) l
-  )
-  select
-    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
-    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
-    array_agg(c.id) filter (where not c.claimed)
-  into retryable, exhausted, late
-  from classified c;
-end
-$$;
-
-create or replace function _option_keys()
-returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
-language sql
-immutable
-set search_path from current
-as $$
-  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
-  from (
-    values
-      ('attempt', 'integer', '0002', '{jobs}', false),
-      ('child_results', 'jsonb', '0002', '{jobs}', false),
-      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
-      ('dedup_offset', 'interval', '0002', '{jobs}', false),
-      ('external_id', 'text', '0002', '{jobs}', false),
-      ('group_order', 'text', '0002', '{queues}', false),
-      ('group_rate_interval', 'interval', '0003', '{queues}', false),
-      ('group_rate_limit', 'integer', '0003', '{queues}', false),
-      ('items', 'jsonb', '0002', '{batches}', false),
-      ('keep_dead', 'interval', '0003', '{jobs}', true),
-      ('keep_done', 'interval', '0002', '{jobs}', true),
-      ('last_error', 'text', '0002', '{jobs}', false),
-      ('max_backlog', 'integer', '0002', '{queues}', false),
-      ('max_crashes', 'integer', '0006', '{queues}', false),
-      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
-      ('on_failure', 'jsonb', '0005', '{jobs}', false),
-      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
-      ('suspended', 'boolean', '0002', '{jobs}', false)
-  ) v (name, type, release, applies_to, in_follow_up)
-$$;
-
-create or replace function _prepare_claim(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  out max_jobs integer,
-  out custom_timeout interval,
-  out id bigint,
-  out version bigint,
-  out default_timeout interval,
-  out max_attempts integer,
-  out max_run_time interval,
-  out has_limits boolean,
-  out has_groups boolean,
-  out has_side_rows boolean
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  has_pause boolean;
-  must_read_lanes boolean;
-begin
-  -- 1. Read the queue.
-  loop
-    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null,
-      exists (
-        select from lane l
-        where l.id between _first_lane(q.id) and _last_lane(q.id)
-          and (l.ordered or _lane_has_side_rows(l)))
-    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
-    from queue q
-    where q.name = _prepare_claim.queue collate "C" and q.current;
-    exit when found;
-    -- test point: claim missing queue
-    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
-  end loop;
-
-  -- 2. Check the arguments.
-  if visibility_timeout is not null then
-    perform _check_lease('visibility_timeout', visibility_timeout);
-    custom_timeout := _fixed_interval(visibility_timeout);
-  end if;
-  if not _is_worker_label(worker) then
-    raise exception 'worker must be a label of 1 to 200 bytes'
-      using errcode = '22023',
-        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
-        hint = 'Use the host name and process id, for example.';
-  end if;
-
-  -- Only groups and dependencies need the write budget. A call that claims from several queues has
-  -- _locks_left, and has opened one budget for all.
-  if must_read_lanes then
-    perform _open_write_budget() where _locks_left() is null;
-  end if;
-
-  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
-    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
-    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
-      if not _maintain_for_claim(id) then
-        -- The watermark is within a long run of expired jobs, all of which this claim would read.
-        return;
-      end if;
-      -- Maintenance may have added jobs, such as the queue's first one with a group.
-      must_read_lanes := true;
-    end if;
-  end if;
-
-  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
-  if must_read_lanes then
-    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
-    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
-    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
-    if has_side_rows then
-      -- Even a call that claims nothing applies on_dead to the first jobs.
-      perform _evaluate_lane_heads(id, greatest(n, 0));
-      max_run_time := _queue_run_limit(id);
-    end if;
-  end if;
-
-  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
-  if (n > 0) is not true then
-    return;
-  elsif has_pause then
-    -- A timed pause may have reached its end.
-    if _pause_end(id) > _now() then
-      return;
-    end if;
-  end if;
-  if max_bytes is null then
-    max_jobs := n;
-  else
-    max_jobs := _count_within_bytes(id, n, max_bytes);
-  end if;
-end
-$$;
-
-create or replace function _record_declaration(
-  list schedule_declaration,
-  changed text[],
-  was_in_force boolean,
-  name_is_shared boolean,
-  earlier_digest bytea,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if not was_in_force then
-    update schedule_declaration d set refused_at = null
-    where d.application = list.application and d.outline = list.outline
-      and d.refused_at is not null;
-  end if;
-
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (list.application, list.digest)
-    and case
-      -- The name of an application may differ between two versions of its code, so a list under
-      -- any name is replaced if one of its schedules has changed.
-      when d.schedules && changed collate "C" then true
-      when not _is_same_application(list, d.application, d.queues) then false
-      -- The lists of other services with this name stay in force. An empty list has no schedule by
-      -- which to recognize its service, so any list with schedules replaces it.
-      when name_is_shared
-        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
-      else true
-    end;
-
-  insert into schedule_declaration as d values (list.*)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-end
-$$;
-
-create or replace function _record_failed_attempts(
-  ids bigint[],
-  indexes integer[],
-  tokens bigint[],
-  errors text[],
-  clock timestamptz,
-  out exhausted_ids bigint[],
-  out exhausted_errors text[]
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  failed bigint[];
-  failed_errors text[];
-begin
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
-  into failed, failed_errors, exhausted_ids, exhausted_errors
-  from (
-    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-end
-$$;
-
-create or replace function _record_unfinished_maintenance(queue_id bigint)
-returns text
-language sql
-volatile
-return _set_next_maintenance(queue_id, 0);
-
-create or replace function _schedules_to_declare(
-  list schedule_declaration,
-  definitions jsonb[],
-  name_is_shared boolean,
-  own_schedules text[]
-)
-returns table (
-  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
-)
+create or replace function _unreported_declarers(declared declared_schedule)
+returns setof worker_report
 language plpgsql
 stable
 set search_path from current
 as $$
 begin
   return query
-  select n.name, n.definition, o.digest, s.name is not null,
-    s.changed_at <> o.changed_at and o.state <> 'pruned'
-  from (
-    select (d ->> 'name') collate "C", d from unnest(definitions) d
-    union all
-    select o.schedule, null
-    from schedule_owner o
-    -- A schedule that a direct call has changed no longer belongs to the application.
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where _is_same_application(list, o.application, o.queues)
-      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
-      and o.state <> 'pruned'
-      and o.schedule <> all (list.schedules)
-  ) n (name, definition)
-  left join schedule_owner o on o.schedule = n.name
-  left join schedule s on s.name = n.name;
+  select w.*
+  from worker_report w
+  where not w.stopped
+    and not exists (select from schedule_report r where r.instance = w.instance)
+    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
+    and (declared.instance is null
+      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
 end
 $$;
-
-create or replace function _warn_of_months(what text, period interval, remedy text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if date_trunc('month', period) <> interval '0' then
-    raise warning '% does not follow the calendar', what
-      using errcode = '01JQ1',
-        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
-          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
-        hint = remedy;
-  end if;
-end
-$$;
-
-create or replace function _confirm_pruning(
-  list schedule_declaration,
-  name_is_shared boolean,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  update schedule_owner o set changed_at = clock
-  where o.state = 'pruned' and o.changed_at < clock
-    and _is_same_application(list, o.application, o.queues)
-    and not exists (select from schedule s where s.name = o.schedule)
-    and exists (
-      select from schedule_declaration d
-      where d.application = o.application and o.schedule = any (d.schedules)
-        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
-        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
-        -- Under a shared name, a list without a common schedule belongs to another service.
-        and (not name_is_shared or d.schedules && list.schedules));
-end
-$$;
-
-create or replace function _missing_schedules(clock timestamptz)
-returns table (name text, application text, refused_at timestamptz)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- A worker sends its first report within this time after its declaration.
-  report_delay constant interval := interval '10 seconds';
-begin
-  return query
-  select o.schedule, o.application, max(d.refused_at)
-  from schedule_owner o
-  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
-  -- A named application passes no queues, so its remaining schedules supply them.
-  cross join lateral (
-    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
-  ) known (queues)
-  where o.state = 'pruned'
-    and not exists (select from schedule s where s.name = o.schedule)
-    -- Until then, the rollout may still replace the refused worker.
-    and d.replaced_at <= clock - _rollout_period()
-    -- changed_at is the time at which a worker last applied the new list.
-    and d.refused_at > o.changed_at
-    and (
-      -- Of the workers that started since the rollout began, only later ones are still running.
-      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
-        -- A worker that started after the refusals has the new list, or it would have restored
-        -- the schedule. Before release 0009, its declaration did not advance changed_at.
-        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
-      from workers w
-      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
-        and (known.queues is null
-          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
-  group by o.schedule, o.application;
-end
-$$;
-
-create or replace function _set_write_limit(writes bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('write_limit'), writes::text, true);
-
-create or replace function _open_write_budget()
-returns text
-language sql
-volatile
-return _set_write_limit(_job_writes() + 2000);
-
-create or replace function _pause_sweeps(queue_id bigint, took interval)
-returns text
-language sql
-volatile
-return set_config(_setting_name('sweep_pause') || '_' || queue_id::text,
-  extract(epoch from _now() + least(4 * took, '1 second'))::text, false);
-
-create or replace function _ready_jobs_go_first(queue_id bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_examined constant integer := 1000;
-  clock constant timestamptz := _now();
-begin
-  -- An end that is more than a second ahead means that the clock was set back.
-  if _sweep_pause_end(queue_id) - extract(epoch from clock) not between 0.001 and 1 then
-    return false;
-  end if;
-  -- No claim takes the jobs of a paused queue.
-  if exists (select from queue q where q.id = queue_id and q.current and q.paused) then
-    return false;
-  end if;
-  return exists (
-    select
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.expires_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
-      limit max_examined
-    ) due
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and (due.expires_at is null or due.expires_at > clock));
-end
-$$;
-
-create or replace function _writes_left()
-returns bigint
-language sql
-volatile
-return greatest(0, coalesce(
-  nullif(current_setting(_setting_name('write_limit'), true), '')::bigint - _job_writes(), 1000));
-
-create or replace function _reserve_writes(n integer)
-returns text
-language sql
-volatile
-return _set_write_limit(_job_writes() + greatest(_writes_left(), 2::bigint * n + 100));
-
-create or replace function _sweep_pause_end(queue_id bigint)
-returns numeric
-language sql
-stable
-return coalesce(nullif(
-  current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
 
 comment on table queue is
   'Queues, one row per version of their settings. Written by create_queue, alter_queue, '
@@ -40541,7 +42470,8 @@ comment on column lane.id is 'queue_id * 65536 + priority + 32768.';
 comment on column lane.ordered is 'Whether the lane has had jobs with a group.';
 
 comment on column lane.linked is
-  'Whether the lane has had jobs with children or dependencies, or the queue a max_run_time.';
+  'Whether the lane has had jobs with children or dependencies, or the queue a max_run_time or '
+  'named limits.';
 
 comment on table mark is
   'Watermarks from which claims and sweeps scan. Appended and pruned by maintenance.';
@@ -40949,7 +42879,7 @@ comment on column dead_job.headers is 'JSON object of metadata from the producer
 comment on column dead_job.payload is 'JSON payload from the producer.';
 
 comment on column dead_job.reason is
-  'failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'failed, max attempts exceeded, max crashes reached, expired, parent died or queue dropped.';
 
 comment on column dead_job.error is 'Error of the last attempt, at most 8192 characters.';
 
@@ -41017,8 +42947,6 @@ comment on table done_job_permanent is 'History that is kept forever.';
 
 comment on table done_job_expiring is 'History that expires.';
 
-comment on table done_job_legacy is 'Parent of the history tables that release 0001 created.';
-
 comment on table schedule is
   'Schedules. Written by schedule, unschedule, pause_schedule, resume_schedule and '
   '_fire_due_schedules.';
@@ -41085,7 +43013,7 @@ comment on column schedule.paused is 'Whether the schedule is paused; tick_at is
 comment on column schedule.tick_at is 'The first unprocessed tick.';
 
 comment on column schedule.due_at is
-  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
+  'When to process tick_at. It is later if the tick failed or is held, and infinity if dormant.';
 
 comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
 
@@ -41466,8 +43394,6 @@ comment on function _policy_serializes is 'Private: returns whether a queue poli
 
 comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
 
-comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
-
 comment on function _is_valid_job is 'Private: returns whether _check_job would accept these arguments.';
 
 comment on function _add_lane is 'Private: inserts a lane unless it exists with the given flags.';
@@ -41477,8 +43403,6 @@ comment on function _advance_tail is 'Private: appends the watermark that ends a
 comment on function _lane_lock_key is 'Private: returns the key of the advisory lock that every open producer of a lane holds.';
 
 comment on function _time_bucket is 'Private: returns the start of the 100 ms bucket that contains an instant.';
-
-comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
 
 comment on function _lock_is_free is 'Private: returns whether no other session holds an advisory lock.';
 
@@ -41593,8 +43517,6 @@ comment on function _assign_external_id is 'Private: records the job of an exter
 comment on function _assign_key is 'Private: records the job that holds a dedup key, and opens its window at `since`.';
 
 comment on function _assign_keys is 'Private: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.';
-
-comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
 
 comment on function _delete_for_replace is 'Private: deletes and returns a job that is about to be replaced. Returns nulls if the job is running, has children or no longer exists.';
 
@@ -41764,8 +43686,8 @@ Arguments:
   retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
     a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
-  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
-    with a policy rejects it.
+  group_key: 1 to 1000 bytes. Jobs with the same key run `group_limit` at a time, and in order if
+    that is 1. A queue with a policy rejects it.
   dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
     require it.
   dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
@@ -41779,7 +43701,8 @@ Arguments:
     ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
-  headers: A JSON object of up to `max_payload` bytes.
+  headers: A JSON object of up to `max_payload` bytes. In a queue with named limits, its key `cost`
+    maps the names of limits to integers from 0 to 10^15. A limit that it omits is charged 1.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 
 Options:
@@ -41880,8 +43803,8 @@ dedup key. The outbox's `max_payload` applies to the payload, headers and option
 Arguments:
   outbox: The name of the local queue, which must have the policy `standard`.
   queue: The name of the queue on the other server.
-  payload: The payload of the job, as in `enqueue`.
-  headers: The headers of the job, as in `enqueue`.
+  payload: As in `enqueue`.
+  headers: As in `enqueue`.
   options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
     `depends_on` and `on_dead`. A `delay` counts from this call. Dedup windows, and the `expires_in`
     of a job that is due, count from the delivery.
@@ -42455,7 +44378,8 @@ comment on column dead_jobs.job_id is 'Job id.';
 comment on column dead_jobs.queue is 'Queue name.';
 
 comment on column dead_jobs.reason is
-  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 
 comment on column dead_jobs.error is 'Error of the last attempt.';
 
@@ -42550,7 +44474,8 @@ comment on column done_jobs.headers is 'Headers set by the producer.';
 comment on column done_jobs.payload is 'Payload set by the producer.';
 
 comment on view all_jobs is
-  'Live, dead and done jobs. Columns that do not apply to a job are null.';
+  'Live, dead and done jobs. Columns that do not apply to a job are null, as are the '
+  'visibility_timeout and the retry_ columns of a done job.';
 
 comment on column all_jobs.job_id is 'Job id.';
 
@@ -42579,19 +44504,19 @@ comment on column all_jobs.lease_until is 'When the lease expires; null if not c
 
 comment on column all_jobs.last_error is 'Error of the last failed attempt.';
 
-comment on column all_jobs.visibility_timeout is 'Lease duration; null if done.';
+comment on column all_jobs.visibility_timeout is 'Lease duration.';
 
 comment on column all_jobs.retry_backoff is
-  'Backoff type: fixed, linear or exponential; null if done.';
+  'Backoff type: fixed, linear or exponential.';
 
-comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff; null if done.';
+comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff.';
 
-comment on column all_jobs.retry_delay is 'Delay before the first retry; null if done.';
+comment on column all_jobs.retry_delay is 'Delay before the first retry.';
 
-comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter; null if done.';
+comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter.';
 
 comment on column all_jobs.retry_jitter is
-  'Range of the random factor applied to retry delays; null if done.';
+  'Range of the random factor applied to retry delays.';
 
 comment on column all_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
 
@@ -42612,7 +44537,8 @@ comment on column all_jobs.progress is 'Latest progress reported with heartbeat.
 comment on column all_jobs.result is 'Result passed to ack.';
 
 comment on column all_jobs.reason is
-  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+  'Why the job is dead: failed, max attempts exceeded, max crashes reached, expired, parent died '
+  'or queue dropped.';
 
 comment on column all_jobs.ended_at is 'When the job was acked, was cancelled or died.';
 
@@ -42750,11 +44676,11 @@ whose enqueue fails is retried every minute, and the view `schedules` shows `las
 Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
-  cron: A cron expression, as in `next_runs`.
+  cron: As in `next_runs`.
   every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
     use `cron` for those. A call that repeats the stored interval in months only warns.
   payload: The payload of each job, any JSON value.
-  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  timezone: As in `next_runs`.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
     `one`.
   misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
@@ -42788,8 +44714,8 @@ $comment$;
 comment on function unschedule is $comment$
 Deletes a schedule.
 
-Existing jobs are not affected. Returns false if there was no such schedule. It also ends the pause
-of a schedule that `declare_schedules` has pruned.
+Existing jobs are not affected. Returns false if there was no such schedule. A declared schedule
+returns when a worker that declares it starts.
 
 Arguments:
   name: The name of the schedule.
@@ -42945,6 +44871,8 @@ The call is atomic.
 The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
 wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
 the result. The call warns of those that cannot return, for example because their dedup key is held.
+Of two that have one dedup key, the one with the higher id gets it, also in a later call. The other
+stays cancelled or is cancelled again. If it is running, maintenance waits for the attempt to end.
 
 A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
 another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
@@ -43113,12 +45041,12 @@ Example:
 $comment$;
 
 comment on function cancel_tree is $comment$
-Cancels all live jobs of a tree, including running ones.
+Cancels all live jobs of the tree that contains a live job, including running ones.
 
 Returns the number of jobs cancelled, or 0 if there is no such live job.
 
 Arguments:
-  job_id: Any live job of the tree.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -43160,7 +45088,8 @@ Arguments:
     means no limit.
   rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
   group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
-    1.
+    1, which runs them in order. Above 1, they start by priority, and a job frees its slot while it
+    waits for a retry.
   dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
     group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
   notify: Whether idle consumers are notified of new jobs. Null means true.
@@ -43174,6 +45103,8 @@ Options:
   group_rate_limit: The maximum number of attempts of one group that start in any
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  limits: An array of up to 8 names of limits that `set_limit` has created. Each claim of a job is
+    charged to all of them.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
   max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
     left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
@@ -43366,17 +45297,23 @@ Returns a cancelled job from `done_jobs` to its queue.
 
 A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
-The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
-dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
-and does not wait for them.
+The job has the same id, settings and dedup key, and no attempts used. It waits for its children and
+dependencies again. The descendants that the same call cancelled return with it, and so do the jobs
+that `on_dead` has cancelled because of them. The call restores about 1,000 jobs, and maintenance
+restores the others. Until its children are back, a parent has the state `suspended`.
 
-The jobs that `on_dead` has cancelled because of this one are restored too, as in `redrive`.
+Returns `restored` if the job will run by itself. Otherwise it returns `suspended`, and a warning
+says why:
+
+* A descendant cannot return, or a prerequisite has failed and `on_dead` is not `run`. The job
+  continues when that job is restored or redriven. After `resume`, a job runs without it.
+* The job was suspended when it was cancelled. A descendant also keeps its suspension.
+* A release before 0014 cancelled the job and kept no links. Restore its children, and `resume` it
+  when its dependencies are done.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
-joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
-tree, restore the parent, then its children, and then resume the parent.
+joins the end of its queue and group. Its parent and held dependents wait for it again. If it was
+cancelled while it ran, that handler may still be running.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
@@ -43459,11 +45396,7 @@ Example:
   -- suspended
 $comment$;
 
-comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
-
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
-
-comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 
 comment on function _page_of_jobs is 'Private: returns the first n jobs after an id that match a filter, in id order or its reverse.';
 
@@ -43476,9 +45409,7 @@ comment on function _search_payload_index is 'Private: returns the ids of up to 
 comment on function _search_state_index is 'Private: returns the ids of up to n live jobs whose run_at fits a filter''s states.';
 
 comment on function child_counts is $comment$
-Counts the children of jobs by state.
-
-Returns one row for each given job that has children. `unfinished` includes suspended children.
+Counts the children of jobs as `count_children` does, without the column `cancelled`.
 
 Arguments:
   job_ids: The parents.
@@ -43496,8 +45427,8 @@ Counts dead jobs by their last error, most frequent first.
 
 Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
 died. `pattern` is the message of the last error, with `#` for ids and numbers and `<1 address>` for
-an e-mail address. `job_id` is an example. Rows with a `dead_letter_queue` count the dead letters
-there.
+an e-mail address. A status code stays, as in `HTTP 503`, and an id in its place is `<1 id>`.
+`job_id` is an example. Rows with a `dead_letter_queue` count the dead letters there.
 
 Arguments:
   queue: An origin or a dead-letter queue. Null means all queues.
@@ -43567,15 +45498,12 @@ comment on function find_jobs is $comment$
 Returns a page of the rows of `all_jobs` that match a filter, in id order.
 
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
-"Filters" in the manual describes the keys: `queue`, `state`, `task`, `needs_task`, `arguments`,
-`any_argument`, `payload_has`, `headers_has`, `error_has`, `error_pattern`, `reason`, `ids`,
-`parent_id`, `external_id`, `dedup_key`, `group_key`, `worker`, `older_than`, `newer_than` and
-`ended_within`.
+"Filters" in the manual describes the keys.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
 Arguments:
-  filter: A JSON object with any of the keys above.
+  filter: A JSON object with any of those keys.
   after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
     lesser ones in descending order.
   n: The maximum number of rows, at least 0.
@@ -43706,7 +45634,7 @@ That is the package of the previous release, which keeps running during a rollou
 
 Example:
   select pgq_sql.min_client_version();
-  -- 0.12.0
+  -- 0.13.0
 $comment$;
 
 comment on function queue_stats is $comment$
@@ -43733,7 +45661,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0013
+  -- 0014
 $comment$;
 
 comment on function shard_number is $comment$
@@ -43862,7 +45790,7 @@ comment on function _sync_access_grants is 'Private: brings access_grant up to d
 comment on function grant_access is $comment$
 Grants a capability to a role.
 
-A role may have several capabilities. Only the owner of the schema may call this function.
+A role may have several capabilities.
 
 This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
 `USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was
@@ -43886,12 +45814,12 @@ $comment$;
 comment on function revoke_access is $comment$
 Revokes a capability from a role.
 
-Does nothing if the role does not have it. Only the owner of the schema may call this function.
+Does nothing if the role does not have it.
 The role also loses a direct grant of the capability's views, unless it can read the table `job`.
 
 Arguments:
-  role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer`, `worker`, `observer`, `control` or `admin`.
+  role: As in `grant_access`.
+  capability: As in `grant_access`.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -43921,17 +45849,18 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 does. Those get the outcome `restored`, even if they are held for another failed job. The result
 lists about 1,000 of them, and omits those that are left to maintenance.
 
-`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
-jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+`restore` does what `restore_job` does. It lists about 1,000 of the jobs that return with a job.
 
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
-can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
+can read all jobs. To limit the time of a statement, append `+` to the cursor of each batch, and
+begin with `+` alone. The search may then pause: the call changes nothing, and returns one row that
+has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
+where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
 
-`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
-queue, and keeps their own settings. It selects only jobs that have older settings.
+"Filters" in the manual has the jobs that each action selects, and its outcomes.
 
 A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
 cursor that selects one id.
@@ -43960,7 +45889,7 @@ comment on function _explain_backlog is 'Private: returns how many due jobs prec
 
 comment on function _explain_group is 'Private: returns what keeps a job from a slot of its group: a dead job, the group''s pause or rate, and a live job.';
 
-comment on function _explain_limits is 'Private: returns the limits that a queue has reached.';
+comment on function _explain_limits is 'Private: returns which of max_running and rate_limit a queue has reached.';
 
 comment on function _explain_links is 'Private: returns the child or dependency that keeps a job from running, if there is one.';
 
@@ -43983,6 +45912,7 @@ cancelled has the reason `failed dependency`.
 * `group paused`, `group rate limit`: the group is paused or has reached its rate.
 * `group`: other jobs hold the group's slots or get them first.
 * `max running`, `rate limit`: the queue has reached that limit.
+* `limit paused`, `named limit`: a named limit is paused, or has no room for the queue's next job.
 * `unknown task`: the last worker that claimed the job does not know its task.
 * `no live worker`: no worker that calls `report_worker` serves the queue.
 * `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
@@ -44008,7 +45938,7 @@ comment on function job_links is $comment$
 Returns the links of the tree and the dependencies around a job, nearest first.
 
 In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
-A link is kept until its `job_id` is done or removed, or a call cancels it.
+A link is kept until its `job_id` is done or is no longer stored.
 
 Arguments:
   job_id: The id of the job.
@@ -44023,8 +45953,6 @@ Example:
 $comment$;
 
 comment on function _apply_storage is 'Private: makes each table and sequence logged or unlogged, as _storage_classes requires.';
-
-comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
 comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor. It also completes the schema''s comment.';
 
@@ -44111,7 +46039,8 @@ Returns queues with their jobs, schedules and subscriptions, as lines of JSON fo
 
 All lines come from one snapshot, and include the live, dead and done jobs. A queue that holds dead
 letters of the named queues is exported too. The other dead-letter queues, and the queues that an
-`on_failure` names, are exported without their jobs.
+`on_failure` names, are exported without their jobs. The named limits of all these queues are
+included, with their pauses and recent starts.
 
 Arguments:
   queues: The names of the queues. Null exports all queues.
@@ -44129,6 +46058,9 @@ Imports the lines of `export_jobs`.
 
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
 their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
+
+Missing named limits are created with their pauses and recent starts, and existing ones are not
+changed. The call warns if an existing queue lacks a named limit that it has in the export.
 
 Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
 unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The
@@ -44190,7 +46122,7 @@ comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs
 
 comment on function _try_sweep_lock is 'Private: returns whether a claim may sweep a queue in the given second of Unix time.';
 
-comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
+comment on function _worker_findings is 'Private: returns doctor''s findings about workers and about max_backlog.';
 
 comment on function doctor is $comment$
 Returns one row per problem of the installation, or none.
@@ -44279,15 +46211,13 @@ comment on function _interleave_groups is 'Private: returns the ctids of up to n
 
 comment on function _limit_lock_key is 'Private: returns the key of the advisory lock that serializes claims under limits.';
 
-comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
+comment on function _limited_until is 'Private: returns when rate_limit, max_running and a queue''s named limits next allow a start, if no lease is settled or renewed. It is null or in the past if they allow one now.';
 
-comment on function _lock_group_batch is 'Private: locks up to n consecutive runnable jobs of a group and returns their ctids.';
+comment on function _lock_group_batch is 'Private: locks up to n runnable jobs of a group and returns their ctids. Those of a sequence are consecutive.';
 
 comment on function _lock_limit_usage is 'Private: returns the leases and recent starts that count toward a queue''s limits. It returns null if another claim holds the limit lock.';
 
-comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups.';
-
-comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups. The statement here is for sequences.';
 
 comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
 
@@ -44297,7 +46227,7 @@ comment on function claim is $comment$
 Leases up to `n` ready jobs of a queue and returns them.
 
 Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
-select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+select groups in turn instead of by run time. The jobs of a sequence keep their order. Each claim
 increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
 `lease_until`.
 
@@ -44324,7 +46254,7 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+tick, or until a job is due and the limits of its queue allow it to start. There are three
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
@@ -44352,15 +46282,15 @@ $comment$;
 comment on function claim_group is $comment$
 Leases up to `n` jobs of one group, for a handler that processes them as a batch.
 
-Returns the columns of `claim`, with the jobs in group order. Settle them in that order, and if
-one fails, release the later ones. Each job counts towards the group's limit and rate. Jobs without
-a group are batched with each other.
+Returns the columns of `claim`. If the group has one slot, the jobs are consecutive: settle them in
+that order, and if one fails, release the later ones. Otherwise they are its most urgent jobs. Each
+job counts towards the group's limit and rate. Jobs without a group are batched with each other.
 
 Arguments:
   queue: The name of the queue.
-  worker: A label of 1 to 200 bytes, as in `claim`.
+  worker: As in `claim`.
   n: The maximum number of jobs. Null or a value below 1 claims none.
-  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+  visibility_timeout: As in `claim`.
 
 Errors: JQ001, 22023; 25001 above READ COMMITTED.
 
@@ -44468,7 +46398,11 @@ Arguments:
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
   tokens: The token of each job's lease.
-  actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
+  actions: `ack`, `retry`, `release`, `unclaim`, `dead_letter`, `crash` or `postpone`. Null means
+    `ack`. `unclaim` is a `release` without a delay, for a job that has not started. The job returns
+    near the front of its priority: only the first ready job precedes it, together with any jobs
+    that are due at exactly the same time as that one. Its `run_at` changes accordingly. The
+    outcomes are those of `release`, and the claim still counts towards a rate.
     `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
     `postpone` is a `release` that records its error, for a job that another worker may accept. Its
     delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as
@@ -44498,6 +46432,11 @@ Options:
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
     runs again, each claim would have to scan past the jobs that have finished in that second.
+  idle_capacity: For a consumer that prefetches, an array with the number of jobs that it can start
+    at once from each element of `queues`. No more are claimed from a pattern, or from a queue that
+    has a rate or a group with a rate. A queue counts as such if 1,000 of its groups have their own
+    limits or a recent pause. If the number is below `n` and the element's limit, a row with the
+    outcome `has rate`, `ordinal` and `queue` precedes the claimed jobs.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -44554,8 +46493,6 @@ comment on function _apply_queue_settings is 'Private: applies and validates cha
 
 comment on function _attempt_start is 'Private: returns one row with the time of the claim that gave a job its lease. The time is null if the job has no lease or the time is unknown.';
 
-comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
-
 comment on function _batch_requests is 'Private: returns the request for each job of enqueue_many. `shared` has the scalar arguments, and `items` is the option of that name or null.';
 
 comment on function _broken_indexes is 'Private: returns the indexes that are missing or invalid, for doctor and pgq migrate.';
@@ -44565,8 +46502,6 @@ comment on function _budget is 'Private: returns the maintenance budget of the c
 comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
 
 comment on function _budget_left is 'Private: returns the rows and bytes that a maintenance task may still handle in this call.';
-
-comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
 
 comment on function _check_group_limit is 'Private: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is accepted.';
 
@@ -44588,7 +46523,7 @@ comment on function _dead_scan_start is 'Private: returns the dead_at after whic
 
 comment on function _delete_dead_jobs is 'Private: deletes the first of the given dead jobs that fit into the call''s budget, and returns their number.';
 
-comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs and schedules.';
+comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs, schedules and named limits.';
 
 comment on function _delete_moved_schedules is 'Private: deletes the schedules of queues that another shard now has.';
 
@@ -44612,13 +46547,11 @@ comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expire
 
 comment on function _expired_at_export is 'Private: returns whether an export marks a job''s lease as expired, or null if the job has no lease.';
 
-comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
-
 comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
 
 comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
 
-comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
+comment on function _export_schedules is 'Private: returns the schedules of queues, with their options and definitions.';
 
 comment on function _exported_jobs is 'Private: returns the live, dead and unexpired done jobs of the given queues.';
 
@@ -44627,8 +46560,6 @@ comment on function _filter_direction is 'Private: returns -1 if a filter of fin
 comment on function _filter_ids is 'Private: returns the ids that a filter lists, or null if it has no key `ids`.';
 
 comment on function _filter_run_time is 'Private: returns the time that the key new_run_at or new_delay of a filter specifies.';
-
-comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
 comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
 
@@ -44700,7 +46631,7 @@ comment on function _lease_end is 'Private: returns when a job''s lease ends, or
 
 comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
-comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
+comment on function _lock_for_move is 'Private: locks the schedules, the live and dead jobs and the named limits of queues, and returns the jobs.';
 
 comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
 
@@ -44782,11 +46713,7 @@ comment on function _resolve_key is 'Private: decides whether a job with a dedup
 
 comment on function _restore_queue_lanes is 'Private: adds each missing lane of a queue that has jobs.';
 
-comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
-
 comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead, or have expired, are deleted.';
-
-comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
 
 comment on function _set_run_time is 'Private: gives a job without a lease a new run time. The caller has locked its row.';
 
@@ -44799,8 +46726,6 @@ comment on function _slot_holders is 'Private: returns the ids of the jobs that 
 comment on function _spend_budget is 'Private: subtracts rows and bytes from what a maintenance task has left in this call.';
 
 comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
-
-comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
 comment on function _start_custom_lease is 'Private: records the start of an attempt whose claim has its own visibility_timeout, and returns that timeout.';
 
@@ -44819,8 +46744,6 @@ comment on function _suspect_delay is 'Private: returns how long to postpone a s
 comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a stored job, and returns whether more may be due.';
 
 comment on function _sweep_group_limits is 'Private: deletes up to n outdated rows each of group_throttle, postponed_job and group_setting, and returns whether more may be due.';
-
-comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
 
 comment on function _sweep_side_rows is 'Private: checks up to n entries of each side table, deletes those whose job is no longer stored, and returns whether more may be due.';
 
@@ -44869,38 +46792,38 @@ $comment$;
 comment on function declare_schedules is $comment$
 Creates or updates all schedules of an application, and finds those that it no longer lists.
 
+A worker calls `report_schedules` in the same transaction, and that function has the rules for its
+schedules. Those of a script always fire, until a worker declares them.
+
 Returns one row per schedule, in name order, with one of these outcomes:
 
 - `created`, `updated`, `unchanged`: The schedule is as declared.
-- `payload updated`: The list differs from the one in force only in payloads or headers.
-- `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
-- `undeclared`: The application declared the schedule earlier but no longer lists it.
-- `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
-  it is paused when it is created again.
-- `refused`: The schedule differs from the list, but another list replaced this one less than an
-  hour ago. The call changes no existing schedule. Without `prune`, it returns only listed ones.
-- `reverted`: A replaced list applies again, after that hour or with `force`.
+- `overwritten`: The schedule came from `schedule` or an import, and is now as declared.
+- `taken over`: The schedule is as declared. It belonged to another service, which has no live
+  worker that declares it.
+- `deferred`: Live workers declare an earlier definition. This one applies when a worker reports it.
+- `superseded`: Live workers declare a definition that was first seen later. This one applies when
+  they have gone and a worker reports it.
+- `conflict`: A live worker of another service declares another definition. The schedule stays with
+  its current service, unless the caller is the named application that had it first.
+- `undeclared`: The application declared the schedule last, but no longer lists it.
+- `pruned`: Such a schedule was deleted because of `prune`.
 
-Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
-can undo a change of only those values. A schedule that `schedule` created or last changed is never
-pruned.
-
-Replaced lists are remembered for 30 days. A named application cannot change a schedule that another
-one declares, unless it is dormant or the other passed `queues`. A worker also calls
-`report_schedules`, so that its schedules stop when they are removed.
+The call raises JQ004 if a live worker of another named application declares a schedule differently,
+unless the caller's application had it first. That order starts anew when the schedule is dormant or
+deleted.
 
 Arguments:
-  application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
-    unrelated services may also use. Such a name, or `django`, owns no schedules, so none is
-    `undeclared` or `pruned`.
+  application: The name of the application, 1 to 200 bytes. One that starts with `default:`, or is
+    `django`, counts as no name. No schedule is then `undeclared` or `pruned`.
   schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
     must be distinct.
-  queues: The queues of the application, or null. Applications with the same name are distinct if
-    both pass `queues` and have none in common. The array must not be empty.
-  prune: Whether to delete the schedules that are no longer listed. One that workers have reported
-    must also be dormant.
-  force: Whether to apply a list that was replaced less than an hour ago, and to take over the
-    schedules of other applications.
+  queues: All queues of the application, or null. The array must not be empty. Without two names,
+    declarers belong to one service if they share a queue. A schedule of the same application is not
+    `undeclared` if it was declared with entirely different queues.
+  prune: Whether to delete the schedules that are no longer listed. A paused one stays, and one that
+    workers have reported must be dormant.
+  force: Ignored.
 
 Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
 
@@ -44930,12 +46853,12 @@ Example:
 $comment$;
 
 comment on function get_progress is $comment$
-Returns the progress that `heartbeat` last stored for a job, in any attempt.
+Returns the progress that `heartbeat` last stored for a live, dead or done job, in any attempt.
 
 Returns null if there is none or the job does not exist.
 
 Arguments:
-  job_id: A live, dead or retained job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -44965,7 +46888,7 @@ Example:
 $comment$;
 
 comment on function get_steps is $comment$
-Returns the steps, waits and signals of a job, oldest first.
+Returns the steps, waits and signals of a live, dead or done job, oldest first.
 
 `outcome` depends on `kind`:
 
@@ -44979,7 +46902,7 @@ or a signal is delivered. Of several signals, `signal` is the one that ended the
 first. `get_waits` lists them all.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -45016,8 +46939,8 @@ Returns false if the group was already paused for at least as long, or if `until
 Arguments:
   queue: The name of the queue.
   group_key: The group, 1 to 1000 bytes. It need not have jobs.
-  until: When the pause ends: at most 9007199254740 ms from now, or `infinity`.
-  duration: How long the pause lasts, 0 to 9007199254740 ms.
+  until: As in `pause_queue_until`.
+  duration: As in `pause_queue_until`.
 
 Errors: JQ001, 22023.
 
@@ -45030,8 +46953,8 @@ comment on function reschedule is $comment$
 Changes the run time of a job that is not running.
 
 Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
-that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
-any other joins its group at the new time.
+that is suspended or waits for another job stays so. A job that holds its group's only slot keeps
+it; any other joins its group at the new time.
 
 Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
 is swept.
@@ -45221,8 +47144,8 @@ Returns the job's id, or null if there is no such job, and the outcome as in `si
 Arguments:
   queue: The name of the job's queue.
   external_id: The option `external_id` with which the job was enqueued.
-  name: The name of the signal, 1 to 200 bytes.
-  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+  name: As in `signal`.
+  value: As in `signal`.
 
 Errors: JQ001, 22023, JQ007, JQ008.
 
@@ -45283,9 +47206,6 @@ $comment$;
 
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
-
-comment on sequence starts_known_from is
-  'From when the start of an attempt follows from its lease. Set by the upgrade to release 0003.';
 
 comment on sequence sweep_cursor is 'Where the next sweep starts. Written by sweep.';
 
@@ -45444,7 +47364,7 @@ comment on column job_retention.job_id is 'Id of the job.';
 comment on column job_retention.keep_dead is
   'How long the job is kept once it is dead. The longest duration means forever.';
 
-comment on column job_retention.sweep_at is 'When _sweep_job_retentions next checks the row.';
+comment on column job_retention.sweep_at is 'When _sweep_side_rows next checks the row.';
 
 comment on column job_step.bytes is 'Size of value as JSON text.';
 
@@ -45580,8 +47500,6 @@ comment on function _function_findings is 'Private: returns doctor''s findings a
 
 comment on function _group_size is 'Private: returns one row with the number of a group''s live jobs, up to n, and how many of those are running.';
 
-comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
-
 comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
 
 comment on function _index_repair is 'Private: returns the statements that repair a row of _broken_indexes, in order.';
@@ -45661,8 +47579,6 @@ comment on function _time_to_resume is 'Private: returns the resume_at of a job 
 comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
 
 comment on function _tree_node is 'Private: returns the path of the node that enqueue_tree is inserting, or null outside it.';
-
-comment on function _try_lock_in_order is 'Private: locks the first n claimable candidates and returns their ctids. It omits the jobs that follow one of their group that it cannot lock.';
 
 comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
 
@@ -45760,13 +47676,13 @@ Example:
 $comment$;
 
 comment on function get_waits is $comment$
-Returns the waits and sleeps of a job, oldest first.
+Returns the waits and sleeps of a live, dead or done job, oldest first.
 
 `outcome` is `waiting`, `signalled` or `timed out`. `signals` has all signals that can end the wait.
 `sleep` says whether it began with the option `sleep` of `wait_for_any`.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -45832,7 +47748,7 @@ Restores the privileges and the installation record after a restore or `TRUNCATE
 It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
 all others on the queue's objects except read privileges. If the record of the release is missing,
 it records the functions as they are now. It changes no job, queue, index or function, and can be
-called at any time. Only the owner of the schema may call it.
+called at any time.
 
 Also call it after you load a data-only dump into a new installation. That dump must exclude the
 tables `alembic_version` and `routine`.
@@ -45870,8 +47786,8 @@ A job's task is its header `task`. Each queue has rows for up to 200 tasks, thos
 failures and then the most jobs. One row with a null `task` sums its other jobs, including those
 whose task name is missing or has more than 200 characters.
 
-`queued`, `running`, `retrying` and `dead` count the stored jobs. `queued` counts all live jobs that
-are not running, so it includes `retrying`. A dead letter is a live job of its dead-letter queue.
+`queued`, `running`, `retrying` and `dead` count the stored jobs. A dead letter is a live job of its
+dead-letter queue.
 
 `completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
 `failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
@@ -45904,7 +47820,7 @@ A wait that has begun ignores `signals`, `timeout`, `until` and the option `slee
 Arguments:
   job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
-  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  name: As in `wait_for`.
   signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
   timeout: How long from now the wait times out. Null means at `until`.
   until: When the wait times out, which may be in the past. It excludes `timeout`. If both are null,
@@ -45929,9 +47845,6 @@ $comment$;
 
 comment on table death_count is 'Numbers of deaths by queue. Written by _count_deaths.';
 
-comment on table given_retry_limit is
-  'Versions of queue settings whose retry_max_delay was given as 5 minutes before release 0013.';
-
 comment on table job_wait is 'Further properties of the waits in job_step.';
 
 comment on table pruned_pause is
@@ -45952,8 +47865,6 @@ comment on column death_count.minute is 'Start of the minute in which the row wa
 comment on column death_count.queue is 'Name of the queue in which the jobs died.';
 
 comment on column death_count.xact is 'The transaction that inserted the row.';
-
-comment on column given_retry_limit.version is 'Version in table queue.';
 
 comment on column job_wait.abandoned is
   'Whether the job was acked with the wait open, and has not returned to it.';
@@ -46035,7 +47946,7 @@ comment on function _check_not_null is 'Private: rejects a null argument.';
 
 comment on function _checked_pause_end is 'Private: validates the arguments for the end of a pause, and returns that end.';
 
-comment on function _error_group is 'Private: returns the pattern of an error, with <1 address> in place of e-mail addresses.';
+comment on function _error_group is 'Private: returns the pattern by which errors are counted.';
 
 comment on function _failure_hook is 'Private: returns the option on_failure of a job, or null. `redrives` is the job''s column.';
 
@@ -46101,10 +48012,6 @@ comment on function _step_failure_value is 'Private: returns what a handler lear
 
 comment on function _sum_of_delays is 'Private: returns the sum in seconds of the first delays of _backoff, without jitter.';
 
-comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
-
-comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
-
 comment on function _warn_of_failed_dependency is 'Private: warns a producer that the existing job which it gets will not run.';
 
 comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a cancelled job. Returns null for any other job.';
@@ -46131,9 +48038,8 @@ $comment$;
 comment on function estimate_jobs is $comment$
 Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
-It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
-is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
-pages together.
+It can miss a kind of job that is below 1% of the live jobs, the dead jobs or history. It returns no
+rows if the tables that it would read have at most 1,000 pages together.
 
 `large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
 count exactly. A queue's history is ranked separately, after the other jobs of all queues.
@@ -46270,6 +48176,7 @@ Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports th
 
 * `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
 * `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
+* `outage`: `jobs keep failing`, in an outage. A lower bound of the time without a success.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
 * `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
@@ -46315,7 +48222,7 @@ comment on column failure_hook.job_id is 'Id of the job.';
 
 comment on column failure_hook.on_failure is 'The queue and the settings of the follow-up job.';
 
-comment on column failure_hook.sweep_at is 'When _sweep_failure_hooks next checks the row.';
+comment on column failure_hook.sweep_at is 'When _sweep_side_rows next checks the row.';
 
 comment on column queue_pause.queue_id is 'Id of the queue.';
 
@@ -46344,7 +48251,7 @@ comment on column step_failure.message is 'Message of the last exception.';
 
 comment on column step_failure.name is 'Name of the step.';
 
-comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks for the job.';
+comment on column step_failure.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
 comment on column step_failure.token is
   'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
@@ -46355,7 +48262,7 @@ comment on function _ack_remaining is 'Private: acks the items that the DELETE o
 
 comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _complete_request.';
 
-comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of expired jobs.';
+comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of jobs past their expires_at.';
 
 comment on function _advance_sweep_cursor is 'Private: records where the next sweep starts, and returns whether any queue may still have work.';
 
@@ -46403,8 +48310,6 @@ comment on function _complete_request is 'Private: runs the stages of enqueue th
 
 comment on function _count_declined_lock is 'Private: adds one to _declined_locks.';
 
-comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
-
 comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
 
 comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
@@ -46413,10 +48318,6 @@ comment on function _crash_findings is 'Private: returns doctor''s findings abou
 
 comment on function _crashes_until_isolated is 'Private: returns the number of crashes in a row after which a job runs apart from all other suspects.';
 
-comment on function _declaration_status is 'Private: returns whether a list''s outline is in force, and when the list was last replaced, if ever. The outline is everything except payloads and headers.';
-
-comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
-
 comment on function _declined_locks is 'Private: returns how many calls _try_lock_jobs has declined in this transaction.';
 
 comment on function _dedup_window is 'Private: returns the length of the window that a job opens for its key, or null.';
@@ -46424,8 +48325,6 @@ comment on function _dedup_window is 'Private: returns the length of the window 
 comment on function _defer_replacement is 'Private: defers a repeated replacement until the commit and returns the job''s id, or returns null if the caller must replace the job now; see table replacement.';
 
 comment on function _doublings is 'Private: returns how many of the numbers 1, 2, 4 and so on are below a bound.';
-
-comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
 
 comment on function _expire_in_batches is 'Private: dead-letters expired jobs of any queue in batches of n, and returns their number. It runs at least one batch.';
 
@@ -46439,15 +48338,9 @@ comment on function _follow_up_findings is 'Private: returns the findings of doc
 
 comment on function _follow_up_option_names is 'Private: returns the keys that the `options` of on_failure may have.';
 
-comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
-
-comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
-
 comment on function _has_initial_state is 'Private: returns whether job options have a key that _set_initial_state stores.';
 
 comment on function _has_pending_link_flags is 'Private: returns whether _pending_link_flags has any job.';
-
-comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
 
 comment on function _has_side_options is 'Private: returns whether job options have a key that _store_side_options stores.';
 
@@ -46456,8 +48349,6 @@ comment on function _history_findings is 'Private: returns doctor''s finding abo
 comment on function _holder_lookahead is 'Private: returns how many of a group''s due slot holders a search for its next jobs reads, besides those that it may return.';
 
 comment on function _id_as_number is 'Private: converts a job id that is a JSON string of digits to a JSON number, and returns any other JSON value unchanged.';
-
-comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
 
 comment on function _input_index is 'Private: returns the index of a job''s arguments in a batch. ids and indexes come from _sort_batch.';
 
@@ -46478,8 +48369,6 @@ comment on function _is_plain_follow_up is 'Private: returns whether the option 
 comment on function _is_queue_pattern is 'Private: returns whether an element of a list of queues is a pattern.';
 
 comment on function _is_read_committed is 'Private: returns whether the transaction''s isolation level is READ COMMITTED.';
-
-comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
 
 comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a job that _cancel_superseded has cancelled for its successor.';
 
@@ -46507,17 +48396,11 @@ comment on function _letter_options is 'Private: returns the options of the job 
 
 comment on function _link_request is 'Private: gives new jobs the parent, dependencies and on_dead of their request.';
 
-comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
-
 comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
 
 comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, and returns whether the claim may proceed.';
 
-comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
-
 comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
-
-comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
 comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
 
@@ -46535,13 +48418,9 @@ comment on function _misfire_window is 'Private: returns the given misfire_windo
 
 comment on function _missing_follow_up_queues is 'Private: returns each queue that does not exist although the on_failure of a schedule or a live job names it, with one such schedule or job.';
 
-comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
-
 comment on function _next_token is 'Private: returns the token of a job''s next lease.';
 
 comment on function _outbox_attempts is 'Private: returns the max_attempts of an outbox job, which in effect has no limit.';
-
-comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
 
 comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
 
@@ -46549,15 +48428,9 @@ comment on function _record_crashes is 'Private: counts the current attempts of 
 
 comment on function _record_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
 
-comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
-
 comment on function _record_failover_check is 'Private: makes _failover_is_checked true for this session.';
 
 comment on function _record_follow_up is 'Private: records the follow-up job of a death. A null follow_up_id means that it could not be enqueued.';
-
-comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
-
-comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
 
 comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
 
@@ -46573,17 +48446,13 @@ comment on function _replacement_timing is 'Private: describes how a replacement
 
 comment on function _replaces is 'Private: returns whether a job with this dedup_mode replaces the job that holds its key.';
 
-comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
-
 comment on function _resolve_request is 'Private: checks the settings, keys and links of a request. Returns it with the retry settings that retry_for chooses, and with the keys of the queue''s policy.';
 
-comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is the result of _longest_retry_delay.';
+comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is its retry_max_delay in seconds.';
 
 comment on function _run_maintenance_steps is 'Private: advances a queue''s heads, sweeps the queue and fires its schedules for a claim.';
 
 comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
-
-comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
 
 comment on function _schema_comment is 'Private: returns the comment of the schema, which names the everyday functions.';
 
@@ -46592,8 +48461,6 @@ comment on function _select_queues_to_sweep is 'Private: returns the ids of the 
 comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
 
 comment on function _set_deferred_link_flags is 'Private: sets the result of _pending_link_flags for this transaction.';
-
-comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
 
 comment on function _set_initial_state is 'Private: applies the options child_results, suspended, attempt and last_error to jobs that the caller has just inserted.';
 
@@ -46604,8 +48471,6 @@ comment on function _set_next_maintenance is 'Private: sets the time that _next_
 comment on function _set_registered_lanes is 'Private: sets what _registered_lanes returns.';
 
 comment on function _set_suspect_threshold is 'Private: sets _suspect_threshold. Null clears it.';
-
-comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
 
 comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
 
@@ -46631,12 +48496,6 @@ comment on function _sweep_bounds is 'Private: returns the watermark between who
 
 comment on function _sweep_crash_counts is 'Private: checks the first n rows of crash_count and deletes those that no longer apply. It returns whether more may be left.';
 
-comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
-
-comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
-
-comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
-
 comment on function _sweep_queues is 'Private: sweeps these queues for sweep(n). It returns the total of each task, and the first queue in which a task reached its limit, if any.';
 
 comment on function _sweep_second is 'Private: returns the second of Unix time to which a claim''s sweep belongs.';
@@ -46652,8 +48511,6 @@ comment on function _trim_to_bytes is 'Private: returns the jobs up to the one a
 comment on function _unambiguous_pattern is 'Private: returns a pattern with which a filter selects only its own error group.';
 
 comment on function _undo_wait_times is 'Private: returns cancelled jobs for the history. A future run time that a wait has set is replaced with the start of that wait.';
-
-comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
 
 comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue are in its dead-letter queue, for a call that named the queue and found nothing.';
 
@@ -46732,7 +48589,7 @@ comment on column follow_up.letter_id is 'Id of the job''s dead letter, or null.
 
 comment on column follow_up.queue is 'The queue that on_failure named.';
 
-comment on column follow_up.sweep_at is 'When _sweep_follow_ups next checks the row.';
+comment on column follow_up.sweep_at is 'When _sweep_side_rows next checks the row.';
 
 comment on column schedule_options.name is
   'Name of an option of enqueue. retry_for is stored as the retry settings of the view schedules.';
@@ -46812,8 +48669,6 @@ comment on function _sharing_declaration is 'Private: returns the words that beg
 
 comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
 
-comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
-
 comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
 
 comment on function announce_stop is $comment$
@@ -46842,12 +48697,12 @@ Example:
 $comment$;
 
 comment on function get_retry_state is $comment$
-Returns what `save_retry_state` has stored for a job, or no row.
+Returns what `save_retry_state` has stored for a live, dead or done job, or no row.
 
 `failures` is the number of the latest retries that had an error.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -46865,7 +48720,7 @@ seconds, unless the queue is paused. The commit of that transaction may send no 
 poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
 
 Arguments:
-  queues: Queue names, and patterns in which `*` stands for any characters.
+  queues: As in `poll_queues`.
 
 Errors: 22023.
 
@@ -46928,7 +48783,7 @@ comment on column retry_state.retries is 'Number of retries, as the consumer cou
 
 comment on column retry_state.state is 'JSON value that the consumer has left for the next run.';
 
-comment on column retry_state.sweep_at is 'When _sweep_retry_states next looks for the job.';
+comment on column retry_state.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
 
@@ -47007,7 +48862,7 @@ comment on function _next_side_row_check is 'Private: returns one row with the t
 
 comment on function _recent_history is 'Private: returns the ids of up to n jobs of these queues that have ended since a time.';
 
-comment on function _record_discarded_jobs is 'Private: makes the next sweep delete the side rows that remain of jobs that have left history early.';
+comment on function _record_discarded_jobs is 'Private: makes the next sweep check the side rows of jobs that have left dead_job, or have left history early.';
 
 comment on function _sampling_lock_key is 'Private: returns the key of the advisory lock that selects one consumer to read pg_locks in the interval with this number.';
 
@@ -47015,13 +48870,11 @@ comment on function _search_history_index is 'Private: returns fewer than n ids 
 
 comment on function _starts_with_expired_job is 'Private: returns whether the first unclaimed job of any lane of a queue has expired.';
 
-comment on function _sweep_discarded_jobs is 'Private: deletes the remaining side rows of up to n jobs in discarded_job, and returns whether more may be due.';
+comment on function _sweep_discarded_jobs is 'Private: makes the side rows of up to n jobs in discarded_job due, and returns whether more jobs may be left.';
 
-comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
+comment on table discarded_job is 'Jobs whose side rows the next sweep must check.';
 
-comment on table discarded_job is 'Jobs that have left history early and may still have side rows.';
-
-comment on column discarded_job.job_id is 'Id of the deleted job.';
+comment on column discarded_job.job_id is 'Id of the job.';
 
 comment on function _advice_lock_key is 'Private: returns the key of an advisory lock that wait_advice keeps between calls.';
 
@@ -47031,15 +48884,13 @@ comment on function _cost_of_ending is 'Private: the rows that a claim charges f
 
 comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases.';
 
-comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run_time'' if an attempt with this error ended with its lease, and otherwise null.';
-
 comment on function _expired_lease_hint is 'Private: returns the start of doctor''s advice for a job whose leases keep expiring.';
 
 comment on function _history_indexes is 'Private: returns the index of irregular jobs that each leaf partition of done_job should have. `is_valid` is null if the index does not exist.';
 
 comment on function _index_unused_history is 'Private: builds the missing indexes of history, if the installation has no queue.';
 
-comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes.';
+comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes, and with each hint that it writes for one.';
 
 comment on function _lock_and_cancel_batch is 'Private: calls _cancel_batch, if possible in the subtransaction that has locked the jobs.';
 
@@ -47055,7 +48906,7 @@ comment on function _sample_retrying_by_error is 'Private: estimates the rows of
 
 comment on function _scale_sample is 'Private: turns the number of jobs on `pages` pages of _sample_pages into a figure.';
 
-comment on function _search_jobs is 'Private: is _matching_jobs with two optional limits on the jobs that it reads.';
+comment on function _search_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 
 comment on function _try_advice_lock is 'Private: replaces the lock that the session keeps for wait_advice with this one, unless another session holds it. Returns whether it took the lock.';
 
@@ -47079,17 +48930,15 @@ comment on function _cause_kept_until is 'Private: returns until when the failur
 
 comment on function _check_period is 'Private: rejects months and years in `every` or in an aligned dedup_for.';
 
-comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
-
 comment on function _check_schedule_record is 'Private: validates the fields of a schedule in an export.';
 
 comment on function _check_stranded_work is 'Private: rejects the drop of a queue that has dead jobs or jobs that a death has cancelled, which could then never return, or that an on_failure names.';
 
-comment on function _choose_candidates is 'Private: selects the jobs that one round of _run_claim_rounds should try to lease.';
+comment on function _choose_candidates is 'Private: selects the jobs that one round of _lease_in_rounds should try to lease.';
 
 comment on function _claim_one_queue is 'Private: calls _run_claim. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
 
-comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running, rate_limit and the queue''s named limits allow.';
 
 comment on function _cost_of_review is 'Private: the rows that maintenance charges for each call of _review_cancelled_job.';
 
@@ -47097,11 +48946,7 @@ comment on function _count_and_hold_groups is 'Private: updates the locked group
 
 comment on function _crash_limit is 'Private: returns the max_crashes that applies to a job, or null if there is no limit.';
 
-comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
-
 comment on function _defer_reviews is 'Private: makes the maintenance of their queues call _review_cancelled_job for these jobs.';
-
-comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
 
 comment on function _delete_expired_history is 'Private: deletes up to n rows that expired before today from a history partition, and returns the number of days that they belonged to.';
 
@@ -47117,8 +48962,6 @@ comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependenc
 
 comment on function _exported_schedules is 'Private: returns the schedules of the given queues, with their options.';
 
-comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
-
 comment on function _fatal_crash_error is 'Private: returns the error of a job that reaches max_crashes if its current attempt is a crash, and otherwise null.';
 
 comment on function _follow_up_queues is 'Private: returns the ids of the queues that the on_failure of an exported job, dead letter or schedule names.';
@@ -47132,8 +48975,6 @@ comment on function _has_failed is 'Private: returns whether a job without a lea
 comment on function _has_months is 'Private: returns whether an interval has months or years.';
 
 comment on function _has_succeeded is 'Private: returns whether history shows that a job was acked.';
-
-comment on function _has_successor is 'Private: returns whether another release of a schedule''s application has removed or replaced the schedule, and serves its queue.';
 
 comment on function _held_groups is 'Private: returns the groups of a queue whose jobs have waited for 15 minutes while failing jobs held all their slots. job_id is the one that began to fail last.';
 
@@ -47183,8 +49024,6 @@ comment on function _max_refunded_stops is 'Private: returns how many stops in a
 
 comment on function _member_jobs is 'Private: returns the ids under which these dead jobs and dead letters have their links.';
 
-comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
-
 comment on function _move_recovery_cursor is 'Private: records the position from which the next sweep of a lane searches for jobs to recover. With a null position, that sweep starts at the tail.';
 
 comment on function _new_write_limit is 'Private: returns the value of _job_writes at which a call that begins to claim now must stop parking, unparking, evaluating or cancelling the jobs in its way.';
@@ -47205,43 +49044,31 @@ comment on function _predecessor_of is 'Private: returns the live job with the s
 
 comment on function _preview_dependents is 'Private: returns the outcomes that the jobs which on_dead has cancelled would have if the given jobs returned. It lists one batch.';
 
-comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
-
 comment on function _queues_to_export is 'Private: returns the ids of the named queues and of those with their dead letters.';
 
 comment on function _recent_death_findings is 'Private: returns doctor''s findings about queues whose jobs are dying now.';
 
-comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
-
 comment on function _recovery_cursor_id is 'Private: returns the mark.lane_id of the row that stores where the search of _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.';
 
-comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
-
-comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that on_dead has cancelled because of them.';
+comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that were cancelled with or because of them.';
 
 comment on function _restore_cancelled_job is 'Private: moves a cancelled job from history to its queue. Returns restored, suspended or duplicate.';
 
 comment on function _restore_dependents is 'Private: calls _review_dependents for a call whose result omits the dependents.';
 
-comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The dead jobs in `redriven` count as live.';
+comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The jobs in `redriven` count as live.';
 
-comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it.';
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it. It also restores a child that was cancelled with its parent, if that parent is live.';
 
-comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled because of a job that it has changed. It makes up to n calls, and defers the others.';
+comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled with or because of a job that it has changed. It makes up to n calls, and defers the others.';
 
-comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.';
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted, and restores the descendants that were cancelled with them. Returns the rows of _review_cancelled_jobs.';
 
 comment on function _review_next_dependents is 'Private: reviews as many dependents of a deleted job as one maintenance task allows, beginning at first_id, and defers the others. Returns the number of links read.';
 
-comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
-
 comment on function _review_within_budget is 'Private: calls _review_cancelled_jobs for maintenance.';
 
-comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
-
 comment on function _run_claim is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
-
-comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
 
 comment on function _scan_by_run_time is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
@@ -47256,8 +49083,6 @@ comment on function _trim_unswept_history is 'Private: if no sweep has started f
 comment on function _try_history_lock is 'Private: returns whether this transaction is the one that may remove expired history.';
 
 comment on function _undo_crash is 'Private: gives a job the state that it would have if its latest expired lease had been exempt when it was recovered. `crash` is the row that counts that lease.';
-
-comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
 
 comment on function _until_cause_ends is 'Private: returns the keep_until of a cancelled job that stays as long as a dead job.';
 
@@ -47318,7 +49143,9 @@ Returns what would become of live jobs and their dependents if the jobs were can
 
 Each given job that is live has the outcome `kept` if it could be restored during its `keep_done`,
 or else `deleted`. Up to 1,000 other jobs have the outcome `dependent`: `on_dead` would cancel them,
-because they wait for a given job, directly or through each other. The rows are in id order.
+because they wait for a given job, directly or through each other. Up to 1,000 have the outcome
+`runs`: they wait for one of all these jobs, and `on_dead` lets them run without it. The rows are in
+id order.
 
 Arguments:
   job_ids: The jobs to cancel.
@@ -47370,36 +49197,36 @@ Example:
 $comment$;
 
 comment on function report_schedules is $comment$
-Records which schedules a worker declares, so that the removed ones become dormant.
+Records which schedules a worker declares. They fire while it is live.
 
 Call it after `declare_schedules`, then at the interval `every`, and with `stopped => true` at exit.
-Returns false if `schedules` is null and the instance is unknown; call it again with the list.
+Returns false if `schedules` is null and the instance is unknown; call it again with the list. A
+worker is live until it stops or has missed three reports.
 
-A declared schedule becomes dormant when no live worker declares it, although each queue of its last
-declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
-declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+Among the live workers of a service, the definition that `declare_schedules` first saw last applies.
+One that returns before any tick has fired resumes where it stopped. If it cannot be applied, the
+schedule does not fire, and its `last_error` has the reason. A definition that was never declared
+changes nothing. Ten unused definitions are remembered for each schedule.
 
-A release may also remove a queue. A live worker of the same application on the schedule's own queue
-therefore suffices in two cases: a named application has removed the schedule, or that worker
-started later, shares the queue with the last declarer, and declares another schedule for it.
+Two workers belong to one service if they have the same `application`. If either has none, they must
+share a queue. Another service's definition waits while the schedule's service has a live worker
+that declares it. The named application that had the schedule first takes it back.
 
-A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
-So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within
-an hour if a worker that declares it was silent. That period is 10 seconds if its application has
-just added another schedule to the queue, and zero if a named application has removed it.
+If no live worker declares the schedule, it has at most one job that has not started. It becomes
+dormant when its service has a live worker. Without a name, that is any worker of the schedule's
+queue, or of the last declarer's queues if that did not serve it. A dormant schedule enqueues no
+jobs until it is declared again. In both cases, `misfire` applies to the ticks that were held back.
 
 Arguments:
   instance: Identifies one run of the worker, as in `report_worker`.
   queues: The queue names and patterns that the worker serves.
-  schedules: The worker's schedules, as in `declare_schedules`, even if they were refused. Null
-    keeps the list, the queues and the application of the previous call.
-  application: The name that the worker passes to `declare_schedules`, or null. The schedules of
-    that application which no worker has reported can then become dormant too.
-  prune: Whether to delete the dormant schedules whose last declarer served one of the queues. A
-    silent worker delays that by an hour.
+  schedules: The worker's schedules, exactly as in `declare_schedules`. Null keeps the list, the
+    queues and the application of the previous call.
+  application: The name that the worker passes to `declare_schedules`, or null.
+  prune: Ignored.
   stopped: True in the worker's last call.
-  every: The interval between calls, from 1 second to 1 hour. With null, the worker's schedules stay
-    declared until it reports its stop, and it makes no other schedule dormant.
+  every: The interval between calls, from 1 second to 1 hour. With null, the worker counts as live
+    for a day, or until it reports its stop.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -47411,7 +49238,7 @@ Example:
 $comment$;
 
 comment on table declared_schedule is
-  'Dormancy of schedules. Written by declare_schedules and report_schedules.';
+  'State of declared schedules. Written by declare_schedules and report_schedules.';
 
 comment on table imported_job is 'Jobs that imports have added. Written by _apply_import.';
 
@@ -47421,29 +49248,28 @@ comment on table schedule_report is 'Written and pruned by report_schedules.';
 
 comment on column declared_schedule.changed_at is 'changed_at of the schedule as it was declared.';
 
-comment on column declared_schedule.declared_at is 'When declare_schedules last applied it.';
+comment on column declared_schedule.declared_at is 'When its definition was last applied.';
 
 comment on column declared_schedule.dormant_since is 'When it became dormant, or null.';
 
-comment on column declared_schedule.instance is 'The last worker that reported it, or null.';
+comment on column declared_schedule.instance is
+  'The last worker that declared it. Null for the schedule of a script, which always fires.';
 
-comment on column declared_schedule.queues is
-  'The queues that its last declarer served; null if they are unknown.';
+comment on column declared_schedule.queues is 'The queues that this worker served, or null.';
 
-comment on column declared_schedule.restart_until is
-  'If it is declared again before this time, its dormant ticks count as missed ticks.';
+comment on column declared_schedule.restart_until is 'Only the calls of release 0013 use this.';
 
 comment on column declared_schedule.schedule is 'Name of the schedule.';
 
 comment on column dormant_schedules.dormant_since is
-  'When the schedule became dormant. A sweep deletes it 30 days later.';
+  'When the schedule became dormant. A sweep deletes it 30 days later, unless it is paused.';
 
 comment on column dormant_schedules.name is 'Schedule name.';
 
 comment on column dormant_schedules.queue is 'Queue name.';
 
 comment on view dormant_schedules is
-  'The schedules that enqueue no jobs because workers no longer declare them.';
+  'The schedules that enqueue no jobs because their service has run without declaring them.';
 
 comment on column imported_job.digest is 'Hash that distinguishes jobs with the same old_id.';
 
@@ -47459,7 +49285,7 @@ comment on column operator_action.key is 'Identifies a request and its repetitio
 
 comment on column operator_action.outcome is 'What end_action has stored, or null until then.';
 
-comment on column schedule_report.application is 'Name of the application, as in schedule_owner.';
+comment on column schedule_report.application is 'Name of the application, or null.';
 
 comment on column schedule_report.first_seen_at is 'Time of the first report.';
 
@@ -47470,89 +49296,668 @@ comment on column schedule_report.queues is 'Queue names and patterns that the w
 comment on column schedule_report.schedules is 'The hash of each definition, by schedule name.';
 
 comment on column schedule_report.silent_at is
-  'When the worker stopped or will have missed three reports; infinity without regular reports.';
+  'When the worker stopped or will have missed three reports.';
 
 comment on column schedule_report.stopped is 'Whether the last report was the final one.';
 
-comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
+comment on function _admit_candidates is 'Private: locks up to n of the first candidates that fit in a queue''s named limits. `refused_id` is the job at which it stopped because that does not fit, or null.';
 
-comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
+comment on function _append_limit_usage is 'Private: replaces the current row of a named limit in limit_usage. It adds `cost` as a start at `clock`. A queue''s place becomes `place`, which is null to leave the line.';
 
-comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
+comment on function _apply_definition is 'Private: makes a schedule match a stored definition, and returns whether it changed. `declared` is its current row of declared_schedule, whose fields are null if it has none.';
 
-comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+comment on function _backlog_advice is 'Private: returns one row with doctor''s advice for a backlog, which is null if more workers can help. `cause` continues the detail if a limit or a pause holds the jobs.';
 
-comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
+comment on function _batch_clock is 'Private: returns the time from which the next job of a batch counts its run time. `clock` is the time at which the producer has registered.';
 
-comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+comment on function _caller_has is 'Private: returns whether the calling role has a capability, or the owner''s privileges.';
 
-comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+comment on function _cancel_older_holder is 'Private: cancels the job that holds the dedup key of a returning job, if it has a lower id and has returned too. Returns cancelled, locked, or duplicate if the holder stays.';
 
-comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+comment on function _cancelled_with is 'Private: returns the children that were cancelled with the given jobs and have not returned, in id order.';
 
-comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
+comment on function _charge_limits is 'Private: records the result of a round of a claim in the named limits of its queue. It charges those of `job_ids` that the round has leased, and gives the queue a place in the lines if it has refused a job.';
 
-comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+comment on function _check_costs is 'Private: validates the header `cost` of new jobs, if their queue has named limits.';
 
-comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
+comment on function _check_limit_record is 'Private: validates the pause and the starts of a named_limit record.';
 
-comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
+comment on function _check_restored_job is 'Private: returns why a job that the caller has just restored does not run by itself, or null. If a deeper descendant cannot return, it first holds the job.';
 
-comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+comment on function _checked_definition is 'Private: calls _checked_schedule with the arguments in a JSON object.';
 
-comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+comment on function _checked_schedule is 'Private: validates the arguments of schedule, and returns them as they are stored.';
 
-comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
+comment on function _child_obstacle is 'Private: returns why a child that was cancelled with its parent cannot return with it, or null. The result is `gone`, `queue dropped` or `duplicate`.';
 
-comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
+comment on function _choose_within_limits is 'Private: selects the jobs for one round of a claim from a queue with named limits. `refused_id` is the next job if that does not fit. The rest is as in _choose_candidates.';
 
-comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+comment on function _dead_letter_exhausted is 'Private: dead-letters jobs whose expired lease reaches max_crashes or max_attempts, and returns their number.';
 
-comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
+comment on function _declare_definition is 'Private: stores one definition of a list, applies it unless live workers declare another, and returns the outcome. The application is null if it has no name.';
 
-comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+comment on function _delete_schedule is 'Private: deletes a schedule with its options and definitions, and returns whether it existed.';
 
-comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+comment on function _due_in_lane is 'Private: returns the due jobs of a lane in claim order, including those that are running.';
 
-comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+comment on function _end_leases is 'Private: ends the leases of jobs and returns the jobs to their queues. It returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
 
-comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
+comment on function _enqueue_request is 'Private: does what enqueue does, for a request that was accepted earlier.';
 
-comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
+comment on function _expire_dormant_schedules is 'Private: deletes up to n schedules that have been dormant for 30 days.';
 
-comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+comment on function _explain_named_limits is 'Private: returns the named limits that hold a queue''s jobs.';
 
-comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+comment on function _first_parked is 'Private: returns the n parked jobs of a tenant that should start first, in that order.';
 
-comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else towards the rate limit and named limits of its queue.';
 
-comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+comment on function _free_tenant_slots is 'Private: takes the slot from those of the jobs that hold one of a tenant between two attempts. A job that is due keeps its position. Any other joins the tenant again when it is due.';
 
-comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
+comment on function _frequent_attempts is 'Private: returns the max_attempts of a frequent schedule''s job, if its queue has more.';
 
-comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+comment on function _group_cursors is 'Private: returns the current position of round robin in each lane of a queue that has groups. A lane without one has the empty key, which starts a new round.';
 
-comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
+comment on function _group_position is 'Private: returns the time that orders a job within its group. The id breaks ties.';
 
-comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
+comment on function _has_rate is 'Private: returns whether a claim from a queue can use up a rate. A job that is claimed from such a queue must start at once, because the rate counts it from the claim.';
 
-comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
+comment on function _holders_in_group is 'Private: returns the jobs that hold a slot of a group, whether they are running or between attempts.';
 
-comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
+comment on function _holding_limits is 'Private: returns the limits and pauses that hold back a queue''s jobs, the widest first. `is_cause` is false for a group whose limit does not explain the queue''s oldest ready job.';
 
-comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
+comment on function _idle_capacity is 'Private: returns the option idle_capacity of settle_and_claim as an array.';
 
-comment on function _pause_sweeps is 'Private: sets _sweep_pause_end after a sweep that took this long and has left work.';
+comment on function _import_limits is 'Private: creates the missing named limits of an import, with their pauses and starts.';
 
-comment on function _ready_jobs_go_first is 'Private: returns whether a claim should leave the unfinished sweep of a queue for later, because the pause of _pause_sweeps lasts and the queue has a ready job.';
+comment on function _is_live_declarer is 'Private: returns whether a worker has neither stopped nor missed three reports of its schedules.';
 
-comment on function _reserve_writes is 'Private: extends the write budget, if necessary, so that a claim can evaluate and lease n jobs, and pass a few others.';
+comment on function _is_of_service is 'Private: returns whether a worker belongs to the service that last declared a schedule, whose queue is `target`.';
 
-comment on function _set_write_limit is 'Private: sets the value of _job_writes at which the write budget is spent.';
+comment on function _is_same_service is 'Private: returns whether two declarers of a schedule belong to one service. Their names decide if both have one, and otherwise whether they share a queue. Null queues are unknown.';
 
-comment on function _sweep_pause_end is 'Private: returns the Unix time until which this session''s claims take the ready jobs of a queue instead of continuing its sweep, or 0.';
+comment on function _is_tenant is 'Private: returns one row, which is true if a group has several slots. Otherwise it is a sequence.';
 
-comment on function _writes_left is 'Private: returns how many more jobs the current call may write; see _open_write_budget.';
+comment on function _is_valid_place is 'Private: returns whether the job of a place in a line still waits for a claim.';
+
+comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt, given its own retry settings. One that is null comes from `settings`, the version of its queue at enqueue.';
+
+comment on function _job_cost is 'Private: returns what a job with the header `cost` costs of a named limit.';
+
+comment on function _lane_heads is 'Private: returns the lanes of a queue in claim order, each with its watermarks. Each priority has a lane, and the highest comes first.';
+
+comment on function _last_attempt_error is 'Private: returns the error of a job''s last failed attempt, or null.';
+
+comment on function _last_excess_start is 'Private: returns one row with the time of the last bucket that must leave a sliding window until the sum of the others is at most `allowed`. It is null if none must.';
+
+comment on function _lease_in_rounds is 'Private: claims up to n jobs from a queue with groups or limits. `has_side_rows` means that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose locks the caller holds, or null. The other arguments are as in _run_claim.';
+
+comment on function _limit_findings is 'Private: returns doctor''s findings about named limits that are unused or paused without end, and jobs that cost more than a whole limit.';
+
+comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
+
+comment on function _limit_waits is 'Private: returns how each of a queue''s named limits applies to a job, as the queue''s next one. `reserved` is what it must leave for other queues. `fits_at` is when the limit is expected to have room for it, apart from a pause. It is null or `clock` if there is room now.';
+
+comment on function _limits_of_queues is 'Private: returns the sorted names of the named limits that any of the queues uses.';
+
+comment on function _maintain_if_due is 'Private: runs the maintenance of a claim''s queue, unless it is not due or another session runs it. It returns null if it has done nothing, and otherwise whether the claim may proceed.';
+
+comment on function _masked_error is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
+comment on function _max_cost is 'Private: returns the highest cost of a job, and the highest amount of a named limit.';
+
+comment on function _merge_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
+comment on function _named_limit_lock_key is 'Private: returns the key of the advisory lock that serializes the claims under a named limit.';
+
+comment on function _next_in_tenants is 'Private: returns the ctids of the jobs that may run next in groups with several slots. Those of one group are ordered by priority, and then by position.';
+
+comment on function _notify_of_tick is 'Private: notifies the idle consumers of a schedule''s queue if its new tick is soon.';
+
+comment on function _outage is 'Private: returns one row if a queue''s jobs are failing and its workers report no success. `duration` is a lower bound of the time without a success.';
+
+comment on function _own_place is 'Private: returns the place of a queue in the lines of its named limits, or null.';
+
+comment on function _pass_wait_deadline is 'Private: moves the deadline of a job''s wait into the past.';
+
+comment on function _place_timeout is 'Private: returns how long a place in a line lasts after its job can fit.';
+
+comment on function _places_ahead is 'Private: returns the places that precede a job of a queue in the line of a named limit.';
+
+comment on function _postponed_side_rows is 'Private: returns the side rows of these jobs whose next check a sweep may have put off until the job''s history expires, or for as long as the job is dead.';
+
+comment on function _prune_parked_ranks is 'Private: deletes up to n of a tenant''s first hints, until one still applies.';
+
+comment on function _prune_unlisted is 'Private: deletes a schedule that its application no longer lists, unless it is paused or workers may need it. Returns whether it did.';
+
+comment on function _queue_limits is 'Private: returns one row with the sorted names of a queue''s named limits, or no row if it has none.';
+
+comment on function _queues_of_limits is 'Private: returns the queues that use any of the named limits.';
+
+comment on function _queues_of_service is 'Private: returns the queues of the last declarer of a schedule and of its code, or null if they are unknown.';
+
+comment on function _rate_limited_until is 'Private: returns one row with the time from which a queue''s rate_limit allows a start. It is null or in the past if it allows one now.';
+
+comment on function _recent_starts is 'Private: returns the buckets of a sliding window that still count at `clock`.';
+
+comment on function _record_parked_ranks is 'Private: writes the hints for those of the jobs that are parked in a tenant, above the lowest lane of their queue.';
+
+comment on function _recover_leases is 'Private: ends expired leases whose jobs will run again, and counts their crashes.';
+
+comment on function _relation_classes is 'Private: returns each table and sequence, except partitions, with its storage class and whether Django''s flush empties it.';
+
+comment on function _release_ticks is 'Private: makes the ticks due that a schedule has held back for lack of a worker.';
+
+comment on function _reported_until is 'Private: returns one row with the time up to which every live worker of a queue has reported its outcomes. It is null if the queue has no such worker.';
+
+comment on function _requeue_late_jobs is 'Private: gives jobs that were committed below their lane''s head a new run_at above it, where claims find them.';
+
+comment on function _require_limits is 'Private: rejects a name that is not a named limit.';
+
+comment on function _resolve_schedule is 'Private: gives a declared schedule the definition of its live workers. Without any, it makes the schedule dormant if its service runs.';
+
+comment on function _schedule_conflicts is 'Private: returns the schedules for which a declared definition does not apply, except during a rollout.';
+
+comment on function _schedule_declarers is 'Private: returns the live workers that declare a schedule.';
+
+comment on function _schedule_state_columns is 'Private: returns the columns of schedule that are no arguments of the function.';
+
+comment on function _set_declarer is 'Private: records who declares a schedule, and lets it fire. A script has no instance.';
+
+comment on function _settle_failures is 'Private: fails the current attempts of a batch, and returns the outcomes in input order. A job dies if it has no attempt left, or with `is_final`. Otherwise it is retried.';
+
+comment on function _store_definition is 'Private: stores a definition of a schedule, and forgets the oldest unused ones.';
+
+comment on function _store_schedule is 'Private: stores the result of _checked_schedule, and returns whether anything changed.';
+
+comment on function _sweep_side_table is 'Private: checks up to n rows of a table with the columns job_id and sweep_at, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+comment on function _unclaim is 'Private: releases jobs that have not started, and puts them near the front of their lanes. It returns the outcomes in input order.';
+
+comment on function _waiting_in_group is 'Private: returns the jobs of a group that hold no slot, in the order of the group.';
+
+comment on function _warn_of_missing_limits is 'Private: warns of each existing queue that lacks a named limit which it has in the import.';
+
+comment on function _warn_of_suspended_jobs is 'Private: warns of the restored jobs that do not run by themselves, and returns whether there are any.';
+
+comment on function _with_parent_mark is 'Private: returns the link.error of a child that one call has cancelled with its parent.';
+
+comment on function alter_group_limits is $comment$
+Changes some limits of one group, and keeps the others.
+
+Returns whether anything changed. A null argument leaves its limit unchanged. The ranges are those
+of `set_group_limits`.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: As in `set_group_limits`.
+  group_limit: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  reset: The names of the limits to remove, so that the queue's apply. A limit that is also given
+    gets that value.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_group_limits(
+    'emails', 'customer-7', group_limit => 5, reset => '{rate_limit}');
+  -- t
+$comment$;
+
+comment on function apply_task_options is $comment$
+Gives claimed jobs the retry settings and the `on_failure` of their task, where they have none of
+their own.
+
+Call it before you report a failure, so that a job from `publish` or SQL fails as its task declares.
+The job keeps the options. Until the call, it has its queue's settings, also if its lease expires.
+The call is safe to repeat.
+
+Returns a row for each job, with its resulting `max_attempts`. `on_failure_denied` is true if the
+job did not get `on_failure`, because the caller lacks the capability `producer`. These jobs do not
+change, and have no row:
+
+* A job whose lease is not valid.
+* A job whose header `task_options` is `false`.
+* A job or the job of a schedule that was stored before the upgrade to schema 0014.
+
+A job's own `max_attempts` discards `retry_for`. The follow-up job also gets the job's headers,
+except `task`, `cost`, `topic`, `schedule` and `tick`, if `on_failure` then fits its size limit.
+
+Arguments:
+  job_ids: The jobs of one task.
+  tokens: The token of each job's lease.
+  options: A JSON object with any of `max_attempts`, `retry_for`, `retry_backoff`, `retry_factor`,
+    `retry_delay`, `retry_max_delay`, `retry_jitter` and `on_failure`, which have the same meaning
+    as in `enqueue`. The queue of `on_failure` need not exist yet.
+
+Errors: 22023, JQ005.
+
+Example:
+  select max_attempts from pgq_sql.apply_task_options(
+    job_ids => '{1}', tokens => '{1}', options => '{"max_attempts": 1}');
+  -- 1
+$comment$;
+
+comment on function backlog_limits is $comment$
+Returns a row for each limit or pause for which jobs of a queue are waiting.
+
+`reason` is `paused`, `max running`, `rate limit`, `named limit`, `limit paused`, `group paused` or
+`group rate limit`, as in `explain_job`. `detail` names the limit and its value. A queue has at most
+one row for its groups.
+
+Unlike `explain_job`, it also returns a limit that has room at this moment but sets the pace: a rate
+of which four fifths were in use seconds ago, or a `max_running` that the last claim has reached
+while a consumer is free.
+
+Example:
+  select queue, detail from pgq_sql.backlog_limits() where reason = 'rate limit';
+$comment$;
+
+comment on function count_children is $comment$
+Counts the children of jobs by state.
+
+Returns one row for each given job that has children, until that job ends. `unfinished` includes
+suspended children. The children that no other column counts have succeeded.
+
+The counts cover one level. If a grandchild dies, `on_dead` usually cancels the child that waits for
+it, so `cancelled` shows the failure of a chain of jobs.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.count_children(array[1, 2]);
+  -- 2 | 1 | 1
+$comment$;
+
+comment on function create_limit is $comment$
+Creates a named limit, unless it exists.
+
+An existing limit is left unchanged, so every deployment can repeat the call. Returns whether the
+limit was created.
+
+Arguments:
+  name: As in `set_limit`.
+  amount: As in `set_limit`.
+  per: As in `set_limit`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.create_limit('llm/requests', 500, '1 minute');
+  -- t
+$comment$;
+
+comment on function drop_limit is $comment$
+Drops a named limit, with its pause and the starts that it has counted.
+
+It refuses if a queue uses the limit. A queue with named limits then rejects new jobs whose header
+`cost` names it.
+
+Arguments:
+  name: The name of the limit.
+
+Errors: JQ004, 22023, 25001.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select pgq_sql.drop_limit('llm/tokens');
+$comment$;
+
+comment on function get_queue_limits is $comment$
+Returns the `rate_limit`, `group_rate_limit` and named limits of each of the queues that exists.
+
+A worker calls it to check that a queue has the limits that its code declares. A column is null if
+the queue has no such limit.
+
+Arguments:
+  queues: The names of the queues.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.alter_queue('emails', rate_limit => 100);
+  select * from pgq_sql.get_queue_limits('{emails}');
+  -- emails | 100 | null | null
+$comment$;
+
+comment on function list_limits is $comment$
+Returns the named limits in order of name, with the columns of the view `named_limits`.
+
+Unlike the view, it is also available to workers, which export these figures as metrics.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select name, amount, used, paused from pgq_sql.list_limits();
+  -- llm/tokens | 90000 | 0 | f
+$comment$;
+
+comment on function pause_limit is $comment$
+Pauses a named limit, so that claims return no job of the queues that use it, or resumes it.
+
+The call never shortens a pause, except that a `duration` of zero resumes. Do not pass a provider's
+`Retry-After` of zero, which would end the pause of another consumer. Running jobs and `enqueue` are
+not affected.
+
+Returns false if the limit was already paused for at least as long, or if it had no pause to end.
+
+Arguments:
+  name: The name of the limit.
+  duration: How long the pause lasts, 0 to 9007199254740 ms. Null means until it is resumed.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/requests', 500, '1 minute');
+  select pgq_sql.pause_limit('llm/requests', '20 seconds');
+  -- t
+$comment$;
+
+comment on function pause_limits is $comment$
+Pauses or resumes several named limits, as `pause_limit` does for one.
+
+Use it instead of several calls in one transaction, which could deadlock with another transaction.
+Returns whether any limit changed.
+
+Arguments:
+  names: The names of the limits.
+  duration: As in `pause_limit`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/requests', 500, '1 minute');
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select pgq_sql.pause_limits('{llm/requests,llm/tokens}', '20 seconds');
+  -- t
+$comment$;
+
+comment on function set_limit is $comment$
+Creates or changes a named limit, which is a rate that queues can share.
+
+The option `limits` of `create_queue` attaches it to a queue. Each claim of a job is then charged
+the job's cost, which is 1 unless the header `cost` of `enqueue` gives another. The costs that are
+claimed within any window add up to at most `amount`. The window is 10% longer than `per`, by at
+most one second, because a job reaches the provider a varying time after its claim.
+
+A claim stops at the first job that does not fit in all the limits of its queue. The queue then
+waits in line: other queues leave room for that job, unless theirs has a higher priority, or the
+same priority and has waited longer. Once the job fits, lower priorities wait until its queue has
+claimed. The queue loses its place when it starts a job, or if no consumer claims within a second of
+the time at which the job fits. A job that costs more than `amount` runs alone in an empty window.
+
+A claim that finds a due job locks the limits of its queue until the transaction ends, and other
+claims under these limits return no jobs meanwhile. Commit each claim at once.
+
+A change keeps the starts that the limit has counted. Returns whether anything changed.
+
+Arguments:
+  name: The name of the limit, 1 to 100 bytes: ASCII letters, digits and `_ - . : /`.
+  amount: The maximum sum of the costs in a window, 1 to 10^15.
+  per: The interval, at least 1 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  -- t
+$comment$;
+
+comment on sequence task_options_from is
+  'apply_task_options skips the jobs and schedules from before this time. Written by the upgrade.';
+
+comment on table limit_pause is 'Pauses of named limits. Written by pause_limits.';
+
+comment on table limit_usage is
+  'Usage of named limits. A claim appends a row and deletes the previous one.';
+
+comment on table named_limit is 'Named limits. Written by create_limit, set_limit and drop_limit.';
+
+comment on table parked_rank is
+  'Hints for the order of the parked jobs of tenants. Written by _record_parked_ranks.';
+
+comment on table schedule_definition is 'Definitions of schedules. Inserted by declare_schedules.';
+
+comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
+
+comment on column declared_schedule.application is
+  'The application of that worker or script, or null if it has no name.';
+
+comment on column declared_schedule.digest is 'Hash of the definition that applies.';
+
+comment on column declared_schedule.first_application is
+  'The first named application that had the schedule since it was last dormant, or null.';
+
+comment on column limit_pause.name is 'Name of the limit.';
+
+comment on column limit_pause.until is 'End of the pause, or infinity.';
+
+comment on column limit_place.cost is 'Cost of the job for this limit.';
+
+comment on column limit_place.fits_at is
+  'When the job is expected to fit in all limits of its queue.';
+
+comment on column limit_place.job_id is 'The job at which claims from the queue stop.';
+
+comment on column limit_place.priority is 'Priority of the job, which orders the line.';
+
+comment on column limit_place.queue_id is 'Id of the queue.';
+
+comment on column limit_place.since is
+  'When the queue took the place, which orders the places of one priority.';
+
+comment on column limit_usage.costs is 'Sum of the costs in each bucket.';
+
+comment on column limit_usage.fits_at is 'fits_at of each place.';
+
+comment on column limit_usage.job_costs is 'cost of each place.';
+
+comment on column limit_usage.job_ids is 'job_id of the limit_place of each queue.';
+
+comment on column limit_usage.name is 'Name of the limit.';
+
+comment on column limit_usage.priorities is 'priority of each place.';
+
+comment on column limit_usage.queue_ids is 'The queues that wait, in no particular order.';
+
+comment on column limit_usage.seq is 'The highest value of a limit marks its current row.';
+
+comment on column limit_usage.since is 'since of each place.';
+
+comment on column limit_usage.started_at is
+  'Time of the last start in each bucket. A bucket spans 1% of the window.';
+
+comment on column named_limit.amount is 'Maximum sum of the costs that are claimed in a window.';
+
+comment on column named_limit.name is 'Name of the limit.';
+
+comment on column named_limit.per is 'The declared interval. The window is slightly longer.';
+
+comment on column named_limits.amount is 'Maximum sum of the costs that are claimed in any window.';
+
+comment on column named_limits.name is 'Name of the limit.';
+
+comment on column named_limits.paused is 'Whether the limit is paused now.';
+
+comment on column named_limits.paused_until is
+  'End of the pause. Null if the limit is not paused or the pause has no end.';
+
+comment on column named_limits.per is
+  'The declared interval. The window is 10% longer, by at most one second.';
+
+comment on column named_limits.queues is 'The queues that use the limit.';
+
+comment on column named_limits.used is 'Sum of the costs that were claimed in the current window.';
+
+comment on column named_limits.waiting is
+  'The queues whose next job does not fit in one of their limits, first in line first.';
+
+comment on view named_limits is 'The named limits, with their use and pause.';
+
+comment on column parked_rank.group_key is 'Key of the job''s group.';
+
+comment on column parked_rank.group_position is 'Its position in the group at that time.';
+
+comment on column parked_rank.job_id is 'Id of the job.';
+
+comment on column parked_rank.lane_id is 'Lane of the job when it was parked.';
+
+comment on column parked_rank.queue_id is 'Id of the queue.';
+
+comment on column parked_rank.sweep_at is 'When a sweep next checks whether the job is stored.';
+
+comment on column queue_minute.completed_at is 'Time of the last report of an acked job, or null.';
+
+comment on column queue_minute.retried_since is 'The part of retried that came after that report.';
+
+comment on column schedule_definition.applications is 'The named applications that declared it.';
+
+comment on column schedule_definition.definition is 'The arguments of schedule, as an object.';
+
+comment on column schedule_definition.digest is 'Hash of the definition as it was declared.';
+
+comment on column schedule_definition.last_tick_at is 'The last processed tick at that time.';
+
+comment on column schedule_definition.queues is
+  'The queues in the code that last declared it; null if they were not given.';
+
+comment on column schedule_definition.schedule is 'Name of the schedule.';
+
+comment on column schedule_definition.seen is
+  'Numbers the definitions of one schedule in the order in which they were first declared.';
+
+comment on column schedule_definition.tick_at is
+  'The next tick when another definition last replaced this one, or null.';
+
+comment on column schedule_report.list_digest is
+  'Hash of schedules, or null if release 0013 inserted the row.';
+
+comment on column throttle.counted_for is
+  'The rate_interval with which counted_until was computed. Null means the current one.';
+
+comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
+
+comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
+
+comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
+
+comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
+comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
+
+comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
+
+comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
+comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
+
+comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
+
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
+
+comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
+
+comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
+
+comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
+
+comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
+
+comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
+
+comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
+comment on function _try_lock_in_order is 'Private: locks the first n claimable candidates and returns their ctids. It omits the jobs that follow one of their group that it cannot lock.';
+
+comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
+
+comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
+
+comment on function _declaration_status is 'Private: returns whether a list''s outline is in force, and when the list was last replaced, if ever. The outline is everything except payloads and headers.';
+
+comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
+
+comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
+
+comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
+
+comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
+
+comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
+
+comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
+
+comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
+
+comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
+
+comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
+
+comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
+
+comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
+
+comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
+
+comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
+
+comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
+
+comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
+
+comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
+
+comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
+
+comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
+
+comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
+
+comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
+
+comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
+
+comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
+
+comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
+
+comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
+
+comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run_time'' if an attempt with this error ended with its lease, and otherwise null.';
+
+comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
+
+comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
+
+comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
+
+comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
+
+comment on function _has_successor is 'Private: returns whether another release of a schedule''s application has removed or replaced the schedule, and serves its queue.';
+
+comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
+
+comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
+comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
+
+comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
+
+comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
+
+comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
+
+comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
+
+comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
 
 perform set_config('check_function_bodies', check_bodies, true);
 
@@ -47560,7 +49965,7 @@ do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0013');
+insert into alembic_version (version_num) values ('0014');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -47572,7 +49977,7 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0013' then
+elsif replace(installed, 'base', '0000') < '0014' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
