@@ -95,18 +95,29 @@ def conflicts(client):
 
 
 @pytest.mark.parametrize("application", [None, "shop"])
-def test_a_rollout_applies_at_once_although_an_old_worker_restarts(
+def test_a_rollout_applies_although_an_old_worker_restarts(
     client, release, live, fires, application
 ):
     old, new = ("clean", "removed"), ("clean", "added")
+    both = {"clean": 3, "added": 3, "removed": 30}
     with ExitStack() as new_workers:
         with live(release(30, old, application)):
             new_workers.enter_context(live(release(3, new, application)))
-            assert awake(client) == {"clean": 3, "added": 3, "removed": 30}
+            # The first report skips a schedule whose tick is firing at that moment.
+            wait_until(lambda: awake(client) == both, WAIT_TIMEOUT)
         with live(release(30, old, application)):
-            assert awake(client) == {"clean": 3, "added": 3, "removed": 30}
+            assert awake(client) == both
             assert conflicts(client) == []
         fires(3, new)
+
+
+def test_a_rollout_applies_after_a_tick_that_is_firing(client, conn, release, live, fires):
+    with live(release(30)), ExitStack() as new_workers:
+        with conn.transaction():
+            conn.execute("select from pgq_sql.schedule for update")
+            new_workers.enter_context(live(release(3)))
+            assert awake(client) == {"clean": 30}
+        fires(3)
 
 
 def test_a_rollback_applies_when_the_last_new_worker_has_gone(client, release, live, fires):
