@@ -137,12 +137,16 @@ class InitialState(Feature):
         assert cell.client.resume(cell.job().job_id) == "resumed"
         cell.expected.run_at = None
 
+    def restore_outcome(self, cell):
+        # The job is suspended until its first claim, and a restore keeps that.
+        return "restored" if cell.expected.claims else "suspended"
+
     def check(self, cell, expected):
         if expected.live:
             job_id = cell.job().job_id
             results = [each.result for each in cell.client.child_results(job_id)]
             assert results == [7] + ["result"] * expected.had_child
-            if not (expected.claims or expected.fate in ("redriven", "restored")):
+            if not (expected.claims or expected.fate == "redriven"):
                 assert cell.run_rounds() == ""
                 assert cell.client.resume(job_id) == "resumed"
         super().check(cell, expected)
