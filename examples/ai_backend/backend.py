@@ -67,7 +67,8 @@ def count_tokens(prompt: str) -> int:
 def complete(tenant: str, prompt: str) -> str:
     """Send one request to the provider. A job is charged for one, so this must not retry."""
     account = account_of(tenant)
-    headers = {"Authorization": f"Bearer {os.environ[account.key_variable]}"}
+    # A key from a file can end in a newline, and the error for such a header would quote the key.
+    headers = {"Authorization": f"Bearer {os.environ[account.key_variable].strip()}"}
     request = Request(os.environ["PROVIDER_URL"], prompt.encode(), headers)  # noqa: S310 - configured
     try:
         with urlopen(request, timeout=60) as response:  # noqa: S310

@@ -37,7 +37,7 @@ class Service:
 
     def __init__(self, backend, provider, monkeypatch):
         self.backend, self.complete, self.respond = backend, backend.complete, provider.respond
-        self.calls, self.answered, self.failures = [], [], {}
+        self.calls, self.answered, self.failures, self.keys = [], [], {}, {}
         self.active, self.peak = Counter(), Counter()
         self.lock, self.gate = threading.Lock(), threading.Event()
         monkeypatch.setattr(backend, "complete", self.recorded_complete)
@@ -56,6 +56,7 @@ class Service:
                 self.active[tenant] -= 1
 
     def respond_or_fail(self, key, prompt):
+        self.keys[prompt] = key
         status, text = self.failures.get(prompt) or self.respond(key, prompt)
         if status == HTTPStatus.OK:
             self.answered.append(prompt)
@@ -84,7 +85,7 @@ def service(database, monkeypatch):
         monkeypatch.setenv("no_proxy", "127.0.0.1")
         backend.tasks.create_queues()
         for account in (backend.SHARED, *backend.OWN_ACCOUNTS.values()):
-            monkeypatch.setenv(account.key_variable, account.queue)
+            monkeypatch.setenv(account.key_variable, f"{account.queue}\n")
             client.set_limit(account.requests.name, REQUESTS, WINDOW)
             client.set_limit(account.tokens.name, TOKENS, WINDOW)
         service = Service(backend, provider, monkeypatch)
@@ -138,8 +139,11 @@ def test_tenants_share_a_provider(service, conn):
     service.failures["throttled"] = (HTTPStatus.TOO_MANY_REQUESTS, "3600")
     throttled = backend.submit_question("small0", "throttled")
     wait(lambda: any(limit.paused for limit in client.limits()))
+    (paused,) = [limit for limit in client.limits() if limit.paused]
+    assert paused.paused_until > scalar(conn, "select now() + interval '50 minutes'")
     held = backend.submit_question("small1", "held")
     assert backend.submit_question("acme", "own key").result(PROGRAM_TIMEOUT) == "own key"
+    assert service.keys["own key"] == "Bearer llm.acme"
     del service.failures["throttled"]
     resumed_at = scalar(conn, "select clock_timestamp()")
     client.resume_limit(backend.SHARED.requests.name)
@@ -153,3 +157,14 @@ def test_tenants_share_a_provider(service, conn):
         window = [call for call in shared if start <= call.claimed_at < start + WINDOW]
         assert len(window) <= REQUESTS
         assert sum(backend.count_tokens(call.prompt) for call in window) <= TOKENS
+
+
+def test_a_finished_batch_does_not_wait_for_the_next(service):
+    backend = service.backend
+    first = backend.submit_batch("one", ["first"])
+    # One request in an hour holds back the later batch, which is due before the first has ended.
+    wait(lambda: service.active["one"] == 1)
+    backend.client.set_limit(backend.SHARED.requests.name, 1, timedelta(hours=1))
+    backend.submit_batch("one", ["second", "third"])
+    service.gate.set()
+    assert first.result(PROGRAM_TIMEOUT) == ["first"]
