@@ -39384,13 +39384,13 @@ set jit = off
 as $$
 declare
   latest_start constant timestamptz := clock - interval '30 seconds';
-  reported_until constant timestamptz := (select * from _reported_until(target.name));
   failing record;
+  reported_until timestamptz;
   success_at timestamptz;
   reported record;
 begin
   -- The last condition saves the scan in a queue that is busy and healthy.
-  if reported_until is null or _is_paused(target.id, target.paused) or exists (
+  if _is_paused(target.id, target.paused) or exists (
     select from queue_minute m
     where m.minute = date_bin('1 minute', clock, 'epoch') and m.queue_id = target.id
       and m.completed_at > latest_start)
@@ -39437,6 +39437,11 @@ begin
   ) f
   where f.first_at > clock - interval '24 hours';
   if coalesce(cardinality(failing.ids), 0) < 3 then
+    return;
+  end if;
+  -- This reads the report of every worker, which would take too long for all queues.
+  reported_until := (select * from _reported_until(target.name));
+  if reported_until is null then
     return;
   end if;
 

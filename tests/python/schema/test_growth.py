@@ -77,14 +77,16 @@ BACKGROUND = [
 
 @dataclass(frozen=True)
 class Grows:
-    """A call that reads more as the installation grows. Its locks are still bounded.
+    """A call whose reads grow in proportion to the installation. Its locks are still bounded.
 
-    If `table` is given, only the rows that it reads from that table may grow.
+    If `table` is given, only the rows that it reads from that table may grow. `rereads` is a
+    table that it reads once for each queue.
     """
 
     call: str
     reason: str
     table: str | None = None
+    rereads: str | None = None
 
 
 def per_queue(call):
@@ -276,7 +278,11 @@ CALLS = {
         "list_jobs(state => 'dead', n => 5)",
     ],
     "queue_metrics": per_queue("queue_metrics()"),
-    "backlog_limits": per_queue("backlog_limits()"),
+    "backlog_limits": Grows(
+        "backlog_limits()",
+        "it looks for a free worker for every queue that has a limit",
+        rereads="worker_report",
+    ),
     "stall_metrics": per_queue("stall_metrics()"),
     "crashing_jobs": per_queue("crashing_jobs()"),
     "retry_window": "retry_window('q')",
@@ -381,10 +387,15 @@ def cost_of_one_run(conn, query):
         return work | {f"rows of {table}": n - before[table] for table, n in conn.execute(ROWS)}
 
 
-def bounded_units(item, units):
-    if not isinstance(item, Grows):
-        return set(units)
-    return set(units) - {"buffers", f"rows of {item.table}"} if item.table else {"locks"}
+def allowed(item, unit, small):
+    """Return the most work that a call may do in the larger database."""
+    if isinstance(item, Grows) and unit != "locks":
+        growth = SIZES[1] / SIZES[0]
+        if item.rereads and unit in ("buffers", f"rows of {item.rereads}"):
+            growth **= 2
+        if not item.table or unit in ("buffers", f"rows of {item.table}"):
+            return FACTOR * growth * (small + MARGIN)
+    return FACTOR * small + MARGIN
 
 
 def test_every_public_function_has_a_row(databases):
@@ -404,7 +415,7 @@ def test_work_does_not_grow(databases, function):
         )
         grown += [
             f"{call}: {small[unit]} and then {large[unit]} {unit}"
-            for unit in sorted(bounded_units(item, small))
-            if large[unit] > FACTOR * small[unit] + MARGIN
+            for unit in sorted(small)
+            if large[unit] > allowed(item, unit, small[unit])
         ]
     assert not grown, "\n".join(grown)
