@@ -63,6 +63,7 @@ def test_it_creates_updates_and_resets(app, database, conn):
 
 
 @pytest.mark.parametrize("kind", ["Client", "AsyncClient"])
+@pytest.mark.sample(2)
 def test_it_installs_where_the_client_points(app, database, conn, kind):
     pgq(UNREACHABLE, "migrate", app(client=f"{kind}({database!r}, schema='own')"))
     assert set(limits(conn, "own")) == {"default", "mail"}

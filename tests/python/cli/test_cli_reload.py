@@ -74,6 +74,7 @@ def start_job(client, folder):
     return job_id
 
 
+@pytest.mark.slow
 def test_changes_restart_the_worker_gracefully(client, database, tmp_path):
     with supervisor(database, tmp_path) as process:
         first = start_job(client, tmp_path)
@@ -93,6 +94,7 @@ def test_changes_restart_the_worker_gracefully(client, database, tmp_path):
     assert "importing app failed: SyntaxError" in (tmp_path / "log").read_text()
 
 
+@pytest.mark.slow
 def test_a_worker_of_pgq_sql_restarts_under_that_name(client, database, tmp_path):
     script = tmp_path / "bin/pgq-sql"
     script.parent.mkdir()

@@ -82,7 +82,7 @@ def run_worker(client, handlers):
 
 
 @pytest.mark.parametrize("run", [run_worker, drain])
-@pytest.mark.sample(3)
+@pytest.mark.sample(7)
 def test_handler_text(client, queue, text, stored_emoji, encoding, run):
     def handle(job):
         if job.payload == "fail":

@@ -186,6 +186,7 @@ HANDLERS, async_HANDLERS = {"q": handle}, {"q": async_handle}
 
 
 @pytest.mark.parametrize("prefix", ["", "async_"])
+@pytest.mark.sample(2)
 def test_child_processes_with_a_null_pool(client, database, tmp_path, prefix):
     (tmp_path / "app.py").write_text(APPLICATION)
     client.enqueue("q")

@@ -7,6 +7,8 @@ from datetime import timedelta
 from itertools import pairwise
 from typing import NamedTuple
 
+import pytest
+
 from support.commands.cli import pgq
 from support.integrations.django_project import Project
 from support.integrations.task_versions import (
@@ -216,6 +218,7 @@ def work(project, *flags):
     project.manage("pgq", "worker", "--until-idle", *flags)
 
 
+@pytest.mark.slow
 def test_changes_safe_orders_and_recovery(tmp_path, database, client):
     cases = dict(enumerate(all_cases(), 1))  # by the ids that their jobs will have
     original, changed = (Project(tmp_path / name, database) for name in ("original", "changed"))

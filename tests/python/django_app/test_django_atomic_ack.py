@@ -254,6 +254,7 @@ RUNS = {
 
 
 @pytest.mark.parametrize("mode", RUNS)
+@pytest.mark.sample(4)
 def test_a_task_continues_past_its_old_lease(project, client, conn, mode):
     conn.execute("create table writes (text text)")
     client.create_queue(

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pytest
+
 from support.integrations.django_project import Project
 
 SETTINGS = """
@@ -20,6 +22,7 @@ SETTINGS = """
 """
 
 
+@pytest.mark.slow
 def test_the_dashboard_in_a_test_database(tmp_path, server):
     with server.database() as name:
         run_cases(Project(tmp_path, server.dsn(name)))  # the administrator may create databases

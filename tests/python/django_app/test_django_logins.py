@@ -101,6 +101,7 @@ def page(url):
         pytest.param("--processes=1", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.sample(2)
 def test_worker(start_and_rotate, client, arguments):
     start_and_rotate("queues q", "worker", *arguments.split())
     run_job(client)

@@ -203,6 +203,7 @@ def test_djangos_runner(shop):
     assert "Ran 12 tests" in shop.manage("test", "shop.tests").stderr
 
 
+@pytest.mark.slow
 def test_pytest_django(shop):
     assert "5 passed" in shop.python(*PYTEST).stdout
 

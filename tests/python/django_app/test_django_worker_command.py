@@ -87,6 +87,7 @@ def test_a_worker_that_a_module_creates_has_the_tasks_of_all_apps(shop):
 
 
 @pytest.mark.parametrize("setup", ["django.setup()", ""], ids=["own setup", "no setup"])
+@pytest.mark.sample(2)
 def test_an_application_prepares_its_environment_before_the_setup(project, client, setup):
     project.write("settings.py", "import os; SECRET_KEY = os.environ.get('KEY', 'too early')")
     project.write("boot.py", f"import os, django; os.environ['KEY'] = 'own'; {setup}")

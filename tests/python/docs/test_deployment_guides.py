@@ -104,7 +104,7 @@ def worker_command(source):
 
 
 @pytest.mark.parametrize("source", ["container", "unit", "pooler"])
-@pytest.mark.sample(2)
+@pytest.mark.sample(3)
 def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
     dsn, log = roles["shop_worker"], tmp_path / "log"
     (tmp_path / "app.py").write_text(APP)

@@ -31,6 +31,7 @@ def fulfil(order_id: int) -> None:
 @pytest.mark.parametrize("outage", [0, 19, 20])
 @pytest.mark.parametrize("point", POINTS)
 @pytest.mark.parametrize("step", ["charge", "ship", "refund"])
+@pytest.mark.sample(4)
 def test_an_order_is_never_both_refunded_and_shipped(
     client, conn, monkeypatch, step, point, outage
 ):

@@ -93,6 +93,7 @@ def test_search_finds_the_page_first_or_second(page, query, found):
         pytest.param("database permissions", "access", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.before_release
 def test_search_for_a_need_finds_its_guide_first(page, query, guide):
     assert search(page, query)[0].partition("#")[0] == f"docs/howto/{guide}"
 
@@ -123,6 +124,7 @@ def test_guides_rank_above_the_changelog_and_the_internals(page, query):
 
 
 @pytest.mark.parametrize("name", WITH_DIAGRAMS)
+@pytest.mark.sample(4)
 def test_diagrams_are_drawn_and_follow_the_theme(page, name):
     page.goto(name.replace(".md", ".html"))
     diagrams = page.locator(".highlight-mermaid > svg")

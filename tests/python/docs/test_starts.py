@@ -22,6 +22,7 @@ PYTHON, SQL = "docs/start/python.md", "docs/start/sql.md"
 
 
 @pytest.mark.parametrize("written_for", versions(PYTHON))
+@pytest.mark.sample(2)
 def test_python(empty_database, tmp_path, monkeypatch, written_for):
     start = str(tree(written_for) / PYTHON)
     monkeypatch.setenv("PGQ_DSN", empty_database)
@@ -71,6 +72,7 @@ def test_the_extras_exist(page):
 @pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
 @pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 @pytest.mark.parametrize("written_for", versions(SQL))
+@pytest.mark.sample(3)
 def test_sql(empty_database, pause, written_for):
     start = str(tree(written_for) / SQL)
     _create, (install, _), _connect = session(start)

@@ -1,6 +1,7 @@
 """The findings of doctor() that need a standby or another server setting."""
 
 import psycopg
+import pytest
 
 from support.fixtures import dbname_of
 from support.postgres.private_server import TIMEOUT
@@ -11,6 +12,7 @@ CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 SAMPLE = "insert into pgq_sql.queue_minute (minute, queue_id) values (now(), 0)"
 
 
+@pytest.mark.slow
 def test_what_holds_back_vacuum(private, private_database):
     private.node.set("alter system set max_prepared_transactions = 1")
     private.node.set("alter system set hot_standby_feedback = on")

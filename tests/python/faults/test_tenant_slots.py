@@ -64,6 +64,7 @@ def run(conn, database, order, *faults):
 
 
 @pytest.mark.parametrize("order", ["fifo", "round_robin"])
+@pytest.mark.sample(2)
 def test_each_job_ends_once_within_the_slots(conn, database, order):
     load = run(conn, database, order)
     assert load.excess() == set()

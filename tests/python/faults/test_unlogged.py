@@ -113,6 +113,7 @@ def test_a_restart_keeps_the_jobs_and_a_crash_only_the_settings(private, install
     installation.assert_recovered(private.server)
 
 
+@pytest.mark.slow
 def test_repeated_crashes_before_any_wal_flush_reuse_nothing(private, private_database):
     migrate(private_database, unlogged=True)
     with session(private_database) as conn:
@@ -133,6 +134,7 @@ def test_repeated_crashes_before_any_wal_flush_reuse_nothing(private, private_da
 
 
 @pytest.mark.parametrize("release", ["0006", "head"])
+@pytest.mark.sample(2)
 def test_a_crash_is_noticed_after_use_as_a_logged_installation(private, private_database, release):
     """The first enqueue gives lost_ids a value, to which a crash must not return the sequence."""
     with session(private_database) as conn:
@@ -148,6 +150,7 @@ def test_a_crash_is_noticed_after_use_as_a_logged_installation(private, private_
 
 
 @pytest.mark.parametrize("moment", ["before", "during"])
+@pytest.mark.sample(2)
 def test_an_upgrade_does_not_hide_a_crash(private, private_database, moment):
     migrate(private_database, to="0006", downgrade=True)
     with session(private_database) as conn:
@@ -179,6 +182,7 @@ def test_a_crash_soon_after_the_change_to_logged_reuses_nothing(private, private
     assert all(new > old for old, new in zip(before, after, strict=True))
 
 
+@pytest.mark.slow
 def test_a_promotion(private):
     with tempfile.TemporaryDirectory(prefix="pgq-standby-") as folder:
         standby = private.node.copy(Path(folder), private.server.port + 1)

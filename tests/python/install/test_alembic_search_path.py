@@ -124,6 +124,7 @@ class TestConfigure:
         command.downgrade(config, "base")
         assert versions(database) == ("base", NEWEST)
 
+    @pytest.mark.before_release
     def test_finds_every_queue_schema(self, project, database):
         _install.migrate(database, schema=ODD_SCHEMA, to="0001")
         config = project(database, f"{sql.Identifier(ODD_SCHEMA).as_string()}, pgq_sql, public")

@@ -56,6 +56,7 @@ def bindir(pytestconfig: pytest.Config) -> Path:
 
 
 @pytest.mark.parametrize("form", ["plain", "custom"])
+@pytest.mark.sample(2)
 def test_a_restored_queue_works(
     form: Form,
     server: Server,
@@ -83,6 +84,7 @@ def test_a_dump_has_no_fragile_white_space(database: str, bindir: Path) -> None:
     assert [line for line in dump.split(b"\n") if b"\r" in line or line != line.rstrip()] == []
 
 
+@pytest.mark.before_release
 def test_grant_access_restores_omitted_privileges(
     server: Server, conn: Connection, database: str, role: Callable[[], str], bindir: Path
 ) -> None:
@@ -97,6 +99,7 @@ def test_grant_access_restores_omitted_privileges(
             assert schema(restored) == schema(conn)
 
 
+@pytest.mark.before_release
 def test_restore_into_a_newer_server(server: Server, bindir: Path) -> None:
     found = max(installations(), key=lambda each: each.major, default=None)
     if found is None or found.major <= server.version // 10000:
@@ -142,6 +145,7 @@ def test_the_checks_detect_lost_data(
 
 
 @pytest.mark.parametrize("start", previous_in_ci([OLDER[0], PREVIOUS]))
+@pytest.mark.before_release
 def test_an_upgraded_schema_dumps_like_a_new_one(
     start: str,
     server: Server,
@@ -203,6 +207,7 @@ def dump_after_every_release(server, bindir):
 
 @pytest.mark.parametrize("method", ["pgq migrate", "pgq sql", "plain SQL"])
 @pytest.mark.one_version
+@pytest.mark.sample(3)
 def test_a_script_installs_what_the_releases_do(
     method, dump_after_every_release, empty_database, bindir, tmp_path
 ):

@@ -38,6 +38,7 @@ def conn(session):
     return conn
 
 
+@pytest.mark.before_release
 def test_pgq_migrate_upgrades_and_builds_them(database, session):
     pgq(database, "migrate")
     conn = session()
@@ -45,6 +46,7 @@ def test_pgq_migrate_upgrades_and_builds_them(database, session):
     assert column(conn, FINDINGS) == []
 
 
+@pytest.mark.before_release
 def test_the_hint_of_doctor_builds_them(conn):
     assert column(conn, FINDINGS) == ["index missing: indexes of history"]
     index_history(conn)

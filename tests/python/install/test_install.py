@@ -38,7 +38,7 @@ def empty(empty_database: str) -> Iterator[Connection]:
 
 
 @every_method
-@pytest.mark.sample(5)
+@pytest.mark.sample(10)
 def test_install_and_remove_under_any_schema_name(
     method: InstallMethod, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
 ) -> None:
@@ -51,6 +51,7 @@ def test_install_and_remove_under_any_schema_name(
 
 
 @pytest.mark.one_version
+@pytest.mark.before_release
 def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate")
     pgq(empty_database, "migrate", "--schema", "Jobs")

@@ -212,6 +212,7 @@ def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(
         assert connection.scalar(sa.text("select payload from pgq_sql.claim('q', 'w')")) == 7
 
 
+@pytest.mark.before_release
 def test_our_alembic_in_a_given_transaction(engine: sa.Engine) -> None:
     config = Config(ROOT / "alembic.ini")
     with engine.connect() as connection:

@@ -15,7 +15,7 @@ from support.postgres.servers import ROOT, wait_until
 
 
 @pytest.mark.parametrize("encoding", ["SQL_ASCII", "LATIN1", "EUC_JP"])
-@pytest.mark.sample(2)
+@pytest.mark.sample(3)
 def test_encodings(server, encoding):
     name = f"{server.owner}_encoded"
     with server.admin() as admin:
@@ -37,6 +37,7 @@ def test_encodings(server, encoding):
     [_install.migrate, lambda dsn: alembic(dsn, "upgrade", "head")],
     ids=["pgq", "alembic"],
 )
+@pytest.mark.sample(2)
 def test_concurrent_upgrades_where_serializable_is_the_default(database, admin, upgrade):
     admin.execute(
         f"alter database {dbname_of(database)} set default_transaction_isolation = serializable"

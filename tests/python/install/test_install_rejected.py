@@ -208,6 +208,7 @@ def test_twenty_processes_at_once(empty_database: str, conn: Connection) -> None
         assert catalog.read(empty) == catalog.read(conn)
 
 
+@pytest.mark.slow
 def test_twenty_threads_at_once(empty_database: str) -> None:
     def many(**options: Any) -> list[_install.Change]:
         with ThreadPoolExecutor(20) as threads:

@@ -30,6 +30,7 @@ def test_a_new_installation(conn, connect):
 
 
 @pytest.mark.parametrize("release", previous_in_ci(also="0001"))
+@pytest.mark.sample(2)
 def test_an_upgraded_installation(old_database, connect):
     migrate(old_database)
     assert_later_sessions_skip_the_catalog(connect(old_database), connect(old_database))

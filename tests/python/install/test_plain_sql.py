@@ -192,6 +192,7 @@ def test_the_tool_rejects_and_deletes_an_older_file(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("release", previous_in_ci(OLDER[2:], also="0003"))
+@pytest.mark.before_release
 def test_the_files_in_git_upgrade_an_older_release(old_database, previous, conn, tmp_path):
     tree("0.12")  # Skips the test in a copy without the Git history.
     commands = "\n".join(re.findall(r"(?m)^\$ (git archive .*)$", text_of(GUIDE)))

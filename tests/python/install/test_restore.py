@@ -56,6 +56,7 @@ def test_restore_over_the_same_database(options, database, conn, connect, role, 
     assert_queues_work(connect(), worker, before)
 
 
+@pytest.mark.before_release
 def test_restore_over_an_upgraded_database(server, target, empty_database, role, dump):
     _install.migrate(empty_database, to="0001")
     user, password = login(role())
@@ -66,6 +67,7 @@ def test_restore_over_an_upgraded_database(server, target, empty_database, role,
 
 
 @pytest.mark.parametrize("schema_from", ["dump", "migrate"])
+@pytest.mark.sample(2)
 def test_data_only(schema_from, server, target, empty_database, database, conn, role, dump):
     user, password = login(role())
     before = populate(conn, user)
@@ -122,6 +124,7 @@ def test_restore_without_privileges(database, conn, admin, as_role, dump):
     ],
     ids=["migrate", "alembic", "psql"],
 )
+@pytest.mark.sample(3)
 def test_schema_only_restore(repair, target, empty_database, database, dump):
     dump(database, "--schema-only")(empty_database)
     assert findings(target) == {"installation record missing"}
@@ -131,6 +134,7 @@ def test_schema_only_restore(repair, target, empty_database, database, dump):
 
 
 @pytest.mark.parametrize("release", previous_in_ci([*OLDER, NEWEST]))
+@pytest.mark.sample(2)
 def test_capabilities_survive_truncating_all_tables(release, database, conn, as_role):
     _install.migrate(database, to=release, downgrade=True)
     granted = {(as_role(capability).info.user, capability) for capability in CAPABILITIES}
@@ -153,6 +157,7 @@ def test_a_repair_does_not_hide_changed_functions(database, conn):
     }
 
 
+@pytest.mark.before_release
 def test_a_backup_role_keeps_its_grants(database, conn, role, dump):
     backup = role()
     name = login(backup)[0]

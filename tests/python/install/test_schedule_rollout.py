@@ -39,6 +39,7 @@ worker.run()
 
 
 @pytest.mark.parametrize("application", ["", "shop"])
+@pytest.mark.sample(2)
 def test_a_rollout_from_the_previous_package_and_a_rollback(empty_database, application):
     previous = tree(f"0.{int(PREVIOUS)}") / "python"
     old = previous, "30", "clean", "removed"

@@ -40,7 +40,7 @@ def test_script(empty_database):
 
 
 @pytest.mark.parametrize("schema", ["pgq_sql", "Ada's Jobs"])
-@pytest.mark.sample(2)
+@pytest.mark.before_release
 def test_upgrade_and_downgrade(empty_database, schema):
     migrate(empty_database, schema=schema, to="0005")
     before = comment(empty_database, schema)
@@ -52,6 +52,7 @@ def test_upgrade_and_downgrade(empty_database, schema):
     check_comment(empty_database, schema)
 
 
+@pytest.mark.before_release
 def test_the_owners_comment_stays(empty_database):
     psql(empty_database, text="create schema pgq_sql; comment on schema pgq_sql is 'Billing';")
     migrate(empty_database)

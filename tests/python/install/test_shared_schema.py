@@ -82,6 +82,7 @@ class TestList:
         done = run(python, "-c", PRINT_COMPARED_FUNCTIONS, database)
         assert done.out.splitlines() == ["pgq_sql.mine()"]
 
+    @pytest.mark.before_release
     def test_has_the_objects_of_each_release(self, empty_database, empty):
         empty.execute("set search_path = pgq_sql")
         for release in (*OLDER, NEWEST):
@@ -119,6 +120,7 @@ class TestConflicts:
         assert catalog.leftovers(empty) == before
 
     @pytest.mark.parametrize(("start", "end"), [("0005", NEWEST), ("0005", "0004")])
+    @pytest.mark.sample(2)
     def test_a_table_with_the_name_of_a_later_one_keeps_its_rows(
         self, empty_database, empty, start, end
     ):
@@ -137,6 +139,7 @@ class TestConflicts:
         with pytest.raises(psycopg.errors.DuplicateObject, match=r"function repair\(\)"):
             _install.migrate(empty_database)
 
+    @pytest.mark.before_release
     def test_what_a_downgrade_keeps_is_no_conflict_without_comments(
         self, pytestconfig, database, empty_database
     ):
@@ -174,6 +177,7 @@ def test_an_extension_in_the_schema_is_left_alone(server, empty_database, empty,
 
 
 @pytest.mark.parametrize("may_create_schemas", [True, False])
+@pytest.mark.sample(2)
 def test_a_removal_keeps_a_schema_that_is_declared_as_shared(
     server, role, admin, may_create_schemas
 ):

@@ -27,6 +27,7 @@ def rename(conn, name):
 
 
 @pytest.mark.parametrize(("objects", "row"), [("0004", NEWEST), (NEWEST, "0004")])
+@pytest.mark.sample(2)
 def test_a_wrong_version_row_fails_with_the_remedy(empty_database, empty, objects, row):
     _install.migrate(empty_database, to=objects)
     empty.execute("update pgq_sql.alembic_version set version_num = %s", [row])
@@ -127,6 +128,7 @@ class TestRenamedSchema:
         project.manage("migrate")
         assert value(conn, "select background.create_queue('q')")
 
+    @pytest.mark.before_release
     def test_a_complete_upgrade_repairs_it(self, empty_database, empty):
         _install.migrate(empty_database, to=PREVIOUS)
         rename(empty, "background")

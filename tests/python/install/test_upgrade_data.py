@@ -228,6 +228,7 @@ def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None
     finish_jobs(roles)
 
 
+@pytest.mark.before_release
 def test_jobs_of_the_new_release_finish_after_a_downgrade(
     older: str, conn: Connection, as_role: AsRole
 ) -> None:
@@ -276,6 +277,7 @@ def test_schedules_keep_their_meaning(older: str, conn: Connection) -> None:
 
 @from_0001
 @pytest.mark.one_version
+@pytest.mark.before_release
 def test_no_schedule_prevents_removing_the_schema(conn: Connection) -> None:
     migrate(conn)
     conn.execute("select create_queue('q'), schedule('last', 'q', '0 0 L * *')")
@@ -363,6 +365,7 @@ def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:
     assert set(conn.execute(query, {"tables": tables})) == before
 
 
+@pytest.mark.before_release
 def test_upgraded_schema_with_history_can_be_removed(conn: Connection) -> None:
     write_history(conn)
     migrate(conn)

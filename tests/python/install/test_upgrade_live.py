@@ -127,6 +127,7 @@ def check_calls(conn: Connection, release: str) -> None:
 
 
 @pytest.mark.parametrize("arguments", ["", ", group_key => 'g', dedup_key => 'k', priority => 1"])
+@pytest.mark.sample(3)
 def test_open_producer_does_not_block_the_migration(
     end: str, arguments: str, session: Session, conn: Connection
 ) -> None:
@@ -141,6 +142,7 @@ def test_open_producer_does_not_block_the_migration(
 
 @pytest.mark.parametrize("method", ["pgq migrate", "application, psycopg"])
 @upgrade_only
+@pytest.mark.sample(2)
 def test_upgrade_keeps_rows_committed_while_it_waits(
     method: str,
     database: str,
@@ -268,7 +270,7 @@ PAUSED = {
 
 
 @pytest.mark.parametrize("case", PAUSED)
-@pytest.mark.sample(2)
+@pytest.mark.sample(4)
 def test_call_in_progress_succeeds_after_the_migration(
     case: str, start: str, end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:

@@ -153,6 +153,7 @@ def check_retention(conn, release):
 
 @pytest.mark.parametrize("method", ["alembic", "pgq sql"])
 @pytest.mark.parametrize("release", oldest_and_previous_in_ci())
+@pytest.mark.sample(3)
 def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, tmp_path):
     history = column(conn, HISTORY)
     done = INSTALL_METHODS[method].migrate(database, release, NEWEST, tmp_path)
@@ -171,6 +172,7 @@ def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, 
 
 @from_0013
 @pytest.mark.parametrize("end", ["0013", pytest.param("0001", marks=pytest.mark.slow)])
+@pytest.mark.before_release
 def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
     history = column(conn, HISTORY)
     for release in (NEWEST, end, NEWEST):
@@ -183,6 +185,7 @@ def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
 
 @from_0013
 @pytest.mark.parametrize("isolation", ["read committed", "repeatable read", "serializable"])
+@pytest.mark.sample(3)
 def test_rows_that_0013_has_not_moved_are_kept(isolation, session, conn, fresh_catalog):
     history = column(conn, HISTORY)
     migrator = session()

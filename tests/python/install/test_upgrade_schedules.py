@@ -75,6 +75,7 @@ def old(old_database, connect):
 
 
 @pytest.mark.parametrize("application", ["shop", "default:app", "django"])
+@pytest.mark.sample(3)
 def test_schedules_keep_their_state_in_both_directions(old, application):
     start(old, "first", application, listed("kept", "paused", "removed", "removed and paused"))
     old.execute("select pause_schedule('paused'), pause_schedule('removed and paused')")
@@ -172,6 +173,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("end", [NEWEST, "0013"])
+@pytest.mark.sample(2)
 def test_calls_that_wait_for_a_migration_succeed(old, old_database, connect, end):
     if end != NEWEST:
         migrate(old)

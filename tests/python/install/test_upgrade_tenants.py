@@ -35,6 +35,7 @@ def next_claim(conn):
 
 
 @pytest.mark.parametrize(("own_limit", "order"), [(False, "fifo"), (True, "round_robin")])
+@pytest.mark.sample(2)
 def test_the_backlog_of_a_tenant_runs_while_its_old_retries_wait(conn, own_limit, order):
     block_with_retries(conn, 3, own_limit, order)
     migrate(conn)

@@ -223,6 +223,7 @@ def test_rejected_move_changes_nothing(cluster, clients, monkeypatch):
         ("job", ["q", "letters", "alerts"], None),
     ],
 )
+@pytest.mark.sample(3)
 def test_a_move_names_the_on_failure_queue_first(cluster, clients, holder, moved, staying):
     front, old, _ = clients
     cluster.place("alerts", 1)

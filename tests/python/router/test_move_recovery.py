@@ -109,6 +109,7 @@ def test_recovery_after_a_kill_before_each_commit(cluster):
     assert router.recover(cluster.dsn) == []
 
 
+@pytest.mark.slow
 def test_recovery_leaves_a_limit_on_the_shard_of_its_queue(cluster):
     limits = "select name, used, paused from pgq_sql.named_limits"
 
@@ -196,6 +197,7 @@ def test_the_digest_of_a_job_does_not_change_when_it_dies(conn):
     assert sorted(MoveShard(conn, None).lock([1])) == before
 
 
+@pytest.mark.slow
 def test_doctor_advises_only_recovery_after_a_kill(cluster, router_server, server):
     dsn = cluster.dsn
     if router_server is server:

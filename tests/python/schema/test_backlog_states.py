@@ -129,6 +129,7 @@ def work_of(conn, call):
     ],
 )
 @pytest.mark.parametrize("name", STATES)
+@pytest.mark.sample(3)
 def test_work_does_not_grow_with_the_backlog(name, sizes, changes, server, template):
     state = STATES[name]
     measured = []

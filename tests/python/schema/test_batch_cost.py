@@ -69,6 +69,7 @@ def test_actions_beside_a_larger_queue(conn):
 
 
 @pytest.mark.parametrize("action", ["discard", "replay"])
+@pytest.mark.sample(2)
 def test_removing_dead_jobs(conn, action):
     load(conn, 1)
     if action == "replay":

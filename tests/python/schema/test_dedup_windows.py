@@ -37,6 +37,7 @@ def held(admin, connect):
 
 
 @pytest.mark.alone
+@pytest.mark.slow
 def test_frequently_reused_key(held):
     held.execute(USE.encode())
 
@@ -93,6 +94,7 @@ def test_limit_usage_skips_superseded_rows(held):
 
 
 @pytest.mark.alone
+@pytest.mark.slow
 def test_sweeps_resume_at_the_watermark(held):
     held.execute(
         "select count(pgq_sql.enqueue('q', dedup_key => n::text, dedup_for => '1 minute'))"

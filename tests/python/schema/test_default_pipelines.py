@@ -175,6 +175,7 @@ def test_a_job_that_cannot_return_is_reported_and_stays_for_14_days(client, conn
 
 
 @pytest.mark.parametrize("finish", ["redrive", "discard_dead"])
+@pytest.mark.sample(2)
 def test_maintenance_handles_the_dependents_beyond_one_batch(client, conn, finish):
     def cancelled():
         return scalar(conn, "select count(*) from done_job")

@@ -195,6 +195,7 @@ class RunWithLimitChanges(Run):
 
 
 @pytest.mark.parametrize("seed", range(16))
+@pytest.mark.sample(4)
 def test_through_random_pauses_and_retries(db, seed):
     inject(db, *SMALL_WRITE_LIMITS)
     slots = (1, 2, 3, 5)[seed % 4]
@@ -207,6 +208,7 @@ def test_through_random_pauses_and_retries(db, seed):
 @pytest.mark.parametrize(
     "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(6, 60))]
 )
+@pytest.mark.sample(2)
 def test_changes_between_sequence_and_tenant_strand_no_job(db, seed):
     """The run never calls sweep(), which would repair a stranded group."""
     inject(db, *SMALL_WRITE_LIMITS * (seed % 2))

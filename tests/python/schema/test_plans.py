@@ -592,6 +592,7 @@ def test_scans_under_named_limits_are_bounded(admin, analysed):
         *(pytest.param(case, LOAD, marks=pytest.mark.slow) for case in CASES),
     ],
 )
+@pytest.mark.sample(2)
 def test_every_scan_is_bounded(admin, server, connect, case, size):
     def check(session):
         assert excessive_scans(calls(session)) == []

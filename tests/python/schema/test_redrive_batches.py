@@ -103,6 +103,7 @@ def test_a_skipped_job_is_not_locked(client, connect):
         assert client.discard_dead([skipped], conn=second) == 1
 
 
+@pytest.mark.slow
 def test_the_search_is_bounded_and_warns_if_it_gives_up(client, conn, warnings):
     client.create_queue("parents")
     parent = client.enqueue("parents", on_dead="run").job_id
@@ -149,7 +150,7 @@ def test_a_batch_of_dead_letters_in_locked_trees_warns(client, connect, warnings
 
 
 @pytest.mark.parametrize("release", ["0001", "0002", "0003", "0004", "0005", "0006"])
-@pytest.mark.sample(5)
+@pytest.mark.sample(6)
 def test_orphans_of_an_earlier_release_are_passed_over(old_database):
     with psycopg.connect(old_database, autocommit=True) as conn:
         conn.execute("""

@@ -83,6 +83,7 @@ class TestGroupBacklog:
         assert set() < linked_jobs(web, "backlog behind group") <= ids
 
     @pytest.mark.parametrize("most", [3, 2100])
+    @pytest.mark.sample(2)
     def test_max_backlog_applies_at_once(self, client, conn, most):
         alter = "select pgq_sql.alter_queue('q', options => jsonb_build_object('max_backlog', %s))"
         flood(client, most + 2)

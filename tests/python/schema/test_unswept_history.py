@@ -22,6 +22,7 @@ def findings(conn):
 
 
 @pytest.mark.parametrize("days", [1, 20])
+@pytest.mark.sample(2)
 def test_warning_begins_when_a_daily_sweep_is_overdue(conn, as_role, days):
     assert findings(conn) == []
     set_clock(conn, "2090-01-01 12:00")

@@ -143,6 +143,7 @@ def test_a_loss_is_reported_if_the_dead_job_is_not_kept(client):
     assert list(findings(client)) == ["lost follow-up jobs"]
 
 
+@pytest.mark.sample(2)
 def test_an_import_creates_the_follow_up_queue(client, empty_database, die):
     die(enqueue(client))
     _install.migrate(empty_database)
@@ -161,6 +162,7 @@ def test_an_import_warns_of_a_missing_queue(client, empty_database, caplog):
     assert 'an imported job needs queue "refunds"' in caplog.text
 
 
+@pytest.mark.before_release
 def test_a_death_before_release_0006_may_have_had_a_follow_up_job(client, database):
     client.dead_letter_job(enqueue(client))
     _install.migrate(database, to="0005", downgrade=True)

@@ -92,6 +92,7 @@ class TestFixtures:
         assert databases(server) == []
 
     @pytest.mark.usefixtures("run")
+    @pytest.mark.slow
     def test_alembic_does_not_silence_warnings(self, pytester, server):
         pytester.makepyfile("""
             import logging, logging.config, pytest

@@ -43,6 +43,7 @@ def attempts(runs):
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])
+@pytest.mark.sample(3)
 def test_a_job_uses_all_its_attempts(client, connect, in_transaction):
     conn = connect(autocommit=False) if in_transaction else None
     client.enqueue("q", group_key="a", conn=conn)
@@ -104,6 +105,7 @@ def test_a_wait_for_the_result(client):
 
 
 @pytest.mark.parametrize("with_scheduled", [False, True])
+@pytest.mark.sample(3)
 def test_eager_mode(client, with_scheduled):
     tasks, seen = Tasks(client), []
 
@@ -121,6 +123,7 @@ def test_eager_mode(client, with_scheduled):
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])
+@pytest.mark.sample(5)
 def test_another_role_is_told_of_the_limit(client, role, in_transaction):
     dsn = role()
     for capability in "admin", "worker":
@@ -135,6 +138,7 @@ def test_another_role_is_told_of_the_limit(client, role, in_transaction):
 
 
 @pytest.mark.parametrize(("duration", "expected"), [(HOUR, ATTEMPTS), (None, [])])
+@pytest.mark.sample(3)
 def test_a_queue_is_resumed_only_if_its_pause_has_an_end(client, duration, expected):
     client.enqueue("q", 1, group_key="a", delay=HOUR)
     client.pause_queue("q", duration=duration)

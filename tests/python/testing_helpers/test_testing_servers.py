@@ -74,6 +74,7 @@ def running_pytest(folder, *arguments, **variables):
     ],
     ids=["SIGTERM", "own handler", "SIGKILL"],
 )
+@pytest.mark.sample(2)
 def test_the_server_ends_with_pytest(tmp_path, number, handler, status):
     (tmp_path / "test_waiting.py").write_text(WAITING_TEST.format(handler=handler))
     with running_pytest(tmp_path, LANG="xx_XX.UTF-8") as process:
@@ -128,6 +129,7 @@ def django_project(folder, dsn, tests):
 
 
 @pytest.mark.parametrize("project", [plain_project, django_project])
+@pytest.mark.slow
 def test_an_installation_waits_for_room(default_server, project, tmp_path):
     arguments = project(tmp_path, default_server, 1)
     trying = """select count(*) from pg_stat_activity
@@ -152,6 +154,7 @@ def test_a_role_with_a_connection_limit_keeps_its_connections_for_the_installati
         wait_until(lambda: scalar(admin, sessions, user) == 0, 60, message="the slot's release")
 
 
+@pytest.mark.slow
 def test_the_migrations_of_a_django_project_hold_no_slot(default_server, tmp_path):
     arguments = django_project(tmp_path, default_server, 1)
     (tmp_path / "conftest.py").write_text(WITHOUT_SLOT)

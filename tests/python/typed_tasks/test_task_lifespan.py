@@ -102,6 +102,7 @@ def test_a_failed_shutdown_is_reported(way, tasks, client, database, events, mon
 
 
 @pytest.mark.parametrize("way", ["child", "async_child"])
+@pytest.mark.sample(2)
 def test_a_failure_in_an_idle_child_fails_no_job(way, client, database, events, caplog):
     tasks = app.failing_tasks
 

@@ -307,6 +307,7 @@ def stage(way, conn, client):
 
 
 @pytest.mark.parametrize("way", WAYS.values(), ids=WAYS)
+@pytest.mark.sample(3)
 def test_every_source_gives_the_same_account(way, conn, client, database, caplog):
     caplog.set_level(logging.WARNING)
     job_id = stage(way, conn, client)

@@ -144,6 +144,7 @@ def test_reported_failures_count_if_only_new_ones_can_be_examined(scene):
 
 
 @KINDS
+@pytest.mark.sample(3)
 def test_a_few_retries_after_the_work_is_done_raise_nothing(scene, kind):
     scene.use(kind)
     scene.add("good", 100)
@@ -154,6 +155,7 @@ def test_a_few_retries_after_the_work_is_done_raise_nothing(scene, kind):
 
 
 @KINDS
+@pytest.mark.sample(3)
 def test_one_poison_job_beside_successes_raises_nothing(scene, kind):
     scene.use(kind)
     scene.client.enqueue("q", "bad", group_key="poison" if scene.grouped else None)
@@ -241,6 +243,7 @@ LIMITS = {
 
 
 @pytest.mark.parametrize(("detail", "setup"), LIMITS.items())
+@pytest.mark.sample(3)
 def test_a_backlog_names_its_limit_also_between_two_claims(scene, page_of, detail, setup):
     scene.call(f"""{setup}; alter_queue('q', options => '{{"max_backlog": 1}}')""")
     assert scene.client.backlog_limits() == []

@@ -73,6 +73,7 @@ def publish(request, tmp_path):
             yield lambda url: url
 
 
+@pytest.mark.sample(2)
 def test_mounted_in_fastapi(serve, publish, browser, client, database):
     with closing(create_app(database, password="secret")) as dashboard:
         app = FastAPI()
@@ -99,6 +100,7 @@ def test_the_command_behind_https(browser, client, database, tmp_path):
         redrive_and_watch(browser, public, client)
 
 
+@pytest.mark.slow
 def test_on_a_router(serve, browser, cluster):
     cluster.place("q", 1)
     with Client(cluster.shards[1]) as shard:

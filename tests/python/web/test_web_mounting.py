@@ -39,6 +39,7 @@ def test_prefix_password_and_token_in_a_browser(serve, browser, client, database
             assert client.resume_queue("q")
 
 
+@pytest.mark.slow
 def test_a_form_is_corrected_under_a_prefix_of_fastapi(serve, page, client, database):
     with closing(create_app(database, auth=lambda _: True)) as dashboard:
         app = FastAPI()
