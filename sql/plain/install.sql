@@ -39389,8 +39389,9 @@ declare
   success_at timestamptz;
   reported record;
 begin
-  -- The last condition saves the scan in a queue that is busy and healthy.
-  if _is_paused(target.id, target.paused) or exists (
+  -- Without workers no success is reported. The last condition saves the scan in a queue that is
+  -- busy and healthy.
+  if not exists (select from worker_report) or _is_paused(target.id, target.paused) or exists (
     select from queue_minute m
     where m.minute = date_bin('1 minute', clock, 'epoch') and m.queue_id = target.id
       and m.completed_at > latest_start)
