@@ -19,7 +19,6 @@ def sentry_recipe():
 
 
 @pytest.mark.parametrize("options", [{"concurrency": 1}, {"processes": 1}], ids=str)
-@pytest.mark.sample(2)
 def test_each_destination_gets_each_record_once(client, database, tmp_path, options):
     finished = subprocess.run(
         [sys.executable, "-m", "support.apps.logging_app", json.dumps(options)],
@@ -111,7 +110,6 @@ def test_a_formatter_that_only_the_parent_has_applies_with_the_childs_masks(run_
         ("logging.setLogRecordFactory(make_record)", "record factory make_record"),
     ],
 )
-@pytest.mark.sample(2)
 def test_a_worker_does_not_start_if_a_child_lacks_a_mask(run_masking_app, tmp_path, code, lacking):
     finished = run_masking_app(code)
     assert finished.returncode == 1

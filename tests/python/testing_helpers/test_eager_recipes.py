@@ -166,7 +166,7 @@ def reason(recipe, caller, task, mode):
 
 @pytest.mark.parametrize("recipe", ["conn", "default connection", "flask"])
 @pytest.mark.parametrize("caller", CALLERS)
-@pytest.mark.sample(5)
+@pytest.mark.sample(2)  # which has each recipe and each caller
 def test_sessions(client, engine, caplog, recipe, caller):
     caplog.set_level(logging.INFO, "pgq_sql.testing")
     unexplained = []
@@ -321,7 +321,6 @@ def write(way: str) -> None:
 """
 
 
-@pytest.mark.slow
 def test_django(tmp_path, server, database):
     project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
     project.write("shop/models.py", "from django.db import models\nclass Note(models.Model): pass")
