@@ -168,3 +168,15 @@ def test_a_finished_batch_does_not_wait_for_the_next(service):
     backend.submit_batch("one", ["second", "third"])
     service.gate.set()
     assert first.result(PROGRAM_TIMEOUT) == ["first"]
+
+
+def test_tenants_take_turns_under_a_limit(service):
+    backend, requests = service.backend, service.backend.SHARED.requests.name
+    # The oldest jobs would take both requests, because their tenant has three slots.
+    backend.client.set_limit(requests, 2, timedelta(hours=1))
+    backend.client.pause_limit(requests)
+    backend.submit_batch("early", ["first", "second", "third"])
+    backend.submit_batch("late", ["fourth"])
+    backend.client.resume_limit(requests)
+    wait(lambda: len(service.calls) == 2)
+    assert {call.tenant for call in service.calls} == {"early", "late"}
