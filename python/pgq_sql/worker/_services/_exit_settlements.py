@@ -1,4 +1,8 @@
-"""Settles the jobs whose handlers outlive their worker, as the last act of the process."""
+"""Settles the jobs whose handlers outlive their worker, as the last act of the process.
+
+It cannot connect through an async pool with callbacks, whose event loop has ended by then, so the
+leases of those jobs expire.
+"""
 
 from __future__ import annotations
 
