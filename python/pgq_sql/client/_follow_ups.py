@@ -7,6 +7,9 @@ from typing import Any
 
 from . import Client
 
+BATCH = 1000
+"""The number of jobs to check per statement. 10,000 can exceed the dashboard's timeout."""
+
 _CHECKED = 10_000
 _CHECKED_ON_ROUTER = 1000
 """A router calls a shard for each job."""
@@ -36,10 +39,15 @@ def redrive_warning(client: Client, job_ids: Collection[int]) -> str:
     ids = sorted(job_ids)[:_CHECKED]
     if len(ids) > _CHECKED_ON_ROUTER and client.is_router():
         ids = ids[:_CHECKED_ON_ROUTER]
-    rows = client._database.query(_STARTED, ids=ids) if ids else []
+    rows = [
+        row
+        for start in range(0, len(ids), BATCH)
+        for row in client._database.query(_STARTED, ids=ids[start : start + BATCH])
+    ]
     if not rows:
         return ""
-    ((job_id, follow_up, count),) = rows
+    job_id, follow_up, _ = rows[0]
+    count = sum(in_batch for *_, in_batch in rows)
     text = f"The follow-up job of job {job_id} {describe(follow_up)}. A redrive does not undo it."
     text += " If the job dies again, it enqueues another."
     if len(job_ids) > 1:

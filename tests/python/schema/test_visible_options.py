@@ -25,6 +25,16 @@ STORED_AS = {
 """The column or function that shows each option that get_job and get_job_options lack."""
 OF_THE_CALL = {"dedup_mode", "dedup_for", "dedup_max_wait", "dedup_aligned", "dedup_offset"}
 """These decide what the call does with its dedup key. The job does not store them."""
+LIMIT_CALLS = """
+alter function pgq_sql.get_job_options rename to real_options;
+create function pgq_sql.get_job_options(job_id bigint) returns jsonb language plpgsql as $$
+declare
+  calls constant text := concat(current_setting('test.calls', true), '.');
+begin
+  assert length(set_config('test.calls', calls, true)) <= 1000, 'too many calls in a transaction';
+  return pgq_sql.real_options(job_id);
+end
+$$"""
 
 
 @pytest.fixture(autouse=True)
@@ -204,6 +214,19 @@ def test_pages_show_options_and_confirm_a_redrive(client, database, die, hidden)
         others = [die(enqueue(client)), die(client.enqueue("q").job_id)]
         page = web.get(f"/jobs/selected/{action}", params={"selected": [dead_id, *others]}).text
         assert "This concerns 2 of the 3 jobs" in page
+
+
+def test_no_statement_checks_all_follow_up_jobs_of_a_large_redrive(client, conn, database):
+    """One statement for 10,000 jobs exceeds the dashboard's timeout on a slow server."""
+    first = enqueue(client)
+    client.enqueue_many("q", [{}] * 1000)
+    enqueue(client)
+    conn.execute("select pgq_sql.dead_letter_job(job_id) from pgq_sql.jobs where queue = 'q'")
+    conn.execute(LIMIT_CALLS)
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        page = web.get("/matching/redrive", params={"queue": "q"}).text
+    assert f"The follow-up job of job {first} was enqueued" in page
+    assert "This concerns 2 of the 1,002 jobs" in page
 
 
 @pytest.mark.parametrize("hidden", [False, True])

@@ -1,4 +1,7 @@
-"""The state of a claimed job and of its lease. Nothing here performs I/O."""
+"""The state of a claimed job and of its lease. Nothing here performs I/O.
+
+It is in this package, because the core and a job's own methods both change it.
+"""
 
 from __future__ import annotations
 
