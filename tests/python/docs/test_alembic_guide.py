@@ -22,7 +22,6 @@ PAGE = "docs/howto/alembic.md"
 TENANTS = f"{PAGE}#Revisions that run once per tenant"
 
 INSTALL = re.search(r"(?s)```python\n(.*?)```", text_of(PAGE))[1]
-INSTALL_UNCHECKED = re.sub(r'(?s)op\.execute\(""".*"""\)', "", INSTALL)
 CONFIGURE = code(f"{PAGE}#Configure `env.py`", "python")
 QUEUES = code(f"{PAGE}#Create queues in a revision", "python")
 LOCK = code(f"{PAGE}#Migrate from several replicas", "python")
@@ -313,13 +312,17 @@ def test_a_colon_without_a_space_is_a_parameter(project, database):
     assert "bind parameter '6'" in failed.err
 
 
-def roll_back_one_tenant(project, dsn, conn, *revisions):
-    """Upgrade two tenants, enqueue a job for one of them, and roll the other back."""
+def upgrade_tenants(project, dsn, conn, *revisions):
+    """Upgrade two tenants, and enqueue a job for one of them."""
     write_environment(project / "app", SELECT_TENANT + CONFIGURE, ORDERS, *revisions)
     for tenant in ("north", "south"):
         alembic(dsn, "-x", f"tenant={tenant}", "upgrade", "head", cwd=project)
     conn.execute("table north.orders; table south.orders")
     conn.execute("""select pgq_sql.create_queue('mails'), pgq_sql.enqueue('mails', '"north"')""")
+
+
+def roll_back_one_tenant(project, dsn, conn, *revisions):
+    upgrade_tenants(project, dsn, conn, *revisions)
 
     alembic(dsn, "-x", "tenant=south", "downgrade", "base", cwd=project)
 
@@ -328,9 +331,15 @@ def roll_back_one_tenant(project, dsn, conn, *revisions):
 
 
 @pytest.mark.slow
-def test_a_tenant_that_removes_the_queue_deletes_all_jobs(project, empty_database, target):
-    roll_back_one_tenant(project, empty_database, target, INSTALL_UNCHECKED)
+def test_a_tenant_removes_the_shared_queue_only_if_it_is_empty(project, empty_database, target):
+    upgrade_tenants(project, empty_database, target, INSTALL)
+    downgrade = (empty_database, "-x", "tenant=south", "downgrade", "base")
 
+    alembic(*downgrade, cwd=project, fails=True)
+    acked = "select pgq_sql.ack(job_id, token) from pgq_sql.claim('mails', 'w')"
+    assert scalar(target, acked) == "acked"
+
+    alembic(*downgrade, cwd=project)
     assert scalar(target, "select to_regclass('pgq_sql.jobs')") is None
 
 
