@@ -25,6 +25,7 @@ STORED_AS = {
 """The column or function that shows each option that get_job and get_job_options lack."""
 OF_THE_CALL = {"dedup_mode", "dedup_for", "dedup_max_wait", "dedup_aligned", "dedup_offset"}
 """These decide what the call does with its dedup key. The job does not store them."""
+# Makes get_job_options fail after 1,000 calls in one transaction. Each call appends one dot.
 LIMIT_CALLS = """
 alter function pgq_sql.get_job_options rename to real_options;
 create function pgq_sql.get_job_options(job_id bigint) returns jsonb language plpgsql as $$

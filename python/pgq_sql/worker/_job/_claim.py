@@ -1,6 +1,6 @@
 """The state of a claimed job and of its lease. Nothing here performs I/O.
 
-It is in this package, because the core and a job's own methods both change it.
+`Claim` is in `_job`, because the core and a job's own methods both change it.
 """
 
 from __future__ import annotations
