@@ -164,7 +164,8 @@ def test_the_cost_of_a_restored_child_does_not_depend_on_its_siblings(client, co
         client.cancel_tree(root)
         return buffers(conn, f"select pgq_sql.restore_job({root})") / n
 
-    _, few, many = map(cost_per_child, (10, 50, 400))
+    # The first tree gives the indexes their second level, which doubles the cost of each lookup.
+    _, few, many = map(cost_per_child, (400, 50, 400))
     assert many < 1.3 * few
 
 
