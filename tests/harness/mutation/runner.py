@@ -11,7 +11,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -33,7 +33,7 @@ sys.path.insert(0, str(ROOT / "tools"))
 from build_reference import render, stored
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Collection, Sequence
 
     from harness.mutation.mutations import Mutant
     from support.postgres.servers import Server
@@ -102,11 +102,19 @@ class MutantRunner:
                 return found
         return None
 
-    def failing_without_mutant(self, killers: Iterable[str]) -> str | None:
+    def failing_without_mutant(self, killers: Collection[str]) -> str | None:
         """Returns the first of these tests that also fails without a mutant."""
         files = [ROOT / killer for killer in killers if killer.endswith(".sql")]
-        tests = [killer for killer in killers if ".py" in killer]
-        return self._failing_file(None, files) or (self.pytest(*tests) if tests else None)
+        if failed := self._failing_file(None, files):
+            return failed
+        # In one run, these tests could exceed TIMEOUT on a slow machine.
+        tests_by_file = defaultdict[str, list[str]](list)
+        for killer in killers:
+            if ".py" in killer:
+                tests_by_file[killer.partition("::")[0]].append(killer)
+        with ThreadPoolExecutor(PROCESSES) as pool:
+            failures = pool.map(lambda tests: self.pytest(*tests), tests_by_file.values())
+            return next(filter(None, failures), None)
 
     @cached_property
     def profile(self) -> Profile:
