@@ -128,7 +128,8 @@ class MutantRunner:
 
     def pytest(self, *tests: str, mutant: str = "", called: Path | None = None) -> str | None:
         """Returns the first test that fails. Paths are relative to tests/python."""
-        command = [sys.executable, "-m", "pytest", "-xqrfE", "--tb=no", "-m", "slow or not slow"]
+        command = [sys.executable, "-m", "pytest", "-xqrfE", "-m", "slow or not slow"]
+        command += ["--tb=no" if mutant else "--tb=short", "--show-capture=no"]
         command += ["-p", "harness.mutation.coverage", "-p", "no:cacheprovider"]
         command += [f"--mutant={mutant}", *tests]
         environ = os.environ | {
@@ -157,6 +158,9 @@ class MutantRunner:
             return None
         if process.returncode == pytest.ExitCode.USAGE_ERROR:
             raise LookupError(output)
+        if not mutant:
+            # This failure is unexpected, and may not happen again.
+            print(output, flush=True)
         if process.returncode < 0:
             # pytest can crash when a connection is closed during a blocked call. It does not
             # report which test was running.
