@@ -107,7 +107,7 @@ class MutantRunner:
         files = [ROOT / killer for killer in killers if killer.endswith(".sql")]
         if failed := self._failing_file(None, files):
             return failed
-        # In one run, these tests could exceed TIMEOUT on a slow machine.
+        # Each file has its own run, because all together could exceed TIMEOUT on a slow machine.
         tests_by_file = defaultdict[str, list[str]](list)
         for killer in killers:
             if ".py" in killer:

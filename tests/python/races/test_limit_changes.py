@@ -192,7 +192,7 @@ def test_alter_queue_does_not_wait_for_a_claim_under_a_queue_limit(stage):
 def test_removing_a_queue_limit_does_not_wait_for_a_claim_under_it(stage):
     stage.select("alter_queue('q', max_running => 9)", "enqueue('q')", CLAIM, "enqueue('q')")
     assert overlap(stage, CLAIM, "alter_queue('q', reset => '{max_running}')") is True
-    # A later limit also counts the job that was claimed while the queue had none.
+    # A new limit counts every running job, including this one, which is claimed without a limit.
     assert len(stage.select("enqueue('q')", CLAIM)) == 1
     running = stage.select("count(*) from jobs where state = 'running'")
     stage.select(f"alter_queue('q', max_running => {running + 1})", "enqueue('q')", "enqueue('q')")

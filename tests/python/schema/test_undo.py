@@ -164,7 +164,7 @@ def test_the_cost_of_a_restored_child_does_not_depend_on_its_siblings(client, co
         client.cancel_tree(root)
         return buffers(conn, f"select pgq_sql.restore_job({root})") / n
 
-    # The first tree gives the indexes their second level, which doubles the cost of each lookup.
+    # The first tree grows the indexes to two levels, so both measurements have the same depth.
     _, few, many = map(cost_per_child, (400, 50, 400))
     assert many < 1.3 * few
 

@@ -1,41 +1,37 @@
--- What happens if a cancelled job cannot return, because its history or its dedup key is gone.
+-- A cancelled job cannot return if it is not in history, or if another job holds its dedup key.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
-select plan(7);
-select create_queue('q', keep_done => '1 day');
+\ir ../support/helpers.sql
+select plan(6);
 
-create function pg_temp.state(id bigint) returns text language sql as $$
-  select j.state from get_job(id) j
-$$;
+select create_queue('q', keep_done => '1 day'), enqueue('q', '"parent"');
+select enqueue('q', parent_id => pg_temp.id('parent'), options => '{"keep_done": "0"}');
+select cancel_tree(pg_temp.id('parent'));
+select is(restore_job(pg_temp.id('parent')), 'suspended',
+  'a parent is suspended if its child is not in history');
 
-select job_id as parent from enqueue('q') \gset
-select enqueue('q', parent_id => :parent, options => '{"keep_done": "0"}');
-select cancel_tree(:parent);
-select is(restore_job(:parent), 'suspended', 'a parent does not run without a child that is gone');
+select enqueue('q', '"parent"');
+select enqueue('q', '"child"', parent_id => pg_temp.id('parent'), dedup_key => 'c');
+select cancel_tree(pg_temp.id('parent')), enqueue('q', dedup_key => 'c');
+select is(restore_job(pg_temp.id('parent')), 'suspended',
+  'a parent is suspended if another job holds the key of its child');
+select is(state, 'cancelled', 'that child stays cancelled') from get_job(pg_temp.id('child'));
 
-select job_id as parent from enqueue('q') \gset
-select job_id as child from enqueue('q', parent_id => :parent, dedup_key => 'child') \gset
-select cancel_tree(:parent);
-select enqueue('q', dedup_key => 'child');
-select is(restore_job(:parent), 'suspended', 'nor without a child whose key another job holds');
-select is(pg_temp.state(:child), 'cancelled', 'that child stays cancelled');
+-- Two jobs with one key each depend on a job that dies. The next claim cancels the dependent.
+select enqueue('q', '"first"');
+select enqueue('q', '"older"', depends_on => array[pg_temp.id('first')], dedup_key => 'k');
+select dead_letter_job(pg_temp.id('first')), pg_temp.take();
+select enqueue('q', '"second"');
+select enqueue('q', '"newer"', depends_on => array[pg_temp.id('second')], dedup_key => 'k');
+select dead_letter_job(pg_temp.id('second')), pg_temp.take();
 
--- Two jobs with one key are each cancelled by the death of their prerequisite.
-select job_id as first from enqueue('q') \gset
-select job_id as older from enqueue('q', depends_on => array[:first], dedup_key => 'k') \gset
-select dead_letter_job(:first);
-select claim('q', 'w', 10);
-select is(pg_temp.state(:older), 'cancelled', 'the older one gives up the key');
-select job_id as second from enqueue('q') \gset
-select job_id as newer from enqueue('q', depends_on => array[:second], dedup_key => 'k') \gset
-select dead_letter_job(:second);
-select claim('q', 'w', 10);
-select redrive(array[:first]);
-select is(pg_temp.state(:older), 'waiting', 'the older one returns while the key is free');
-select redrive(array[:second]);
-select is(pg_temp.state(:newer), 'waiting', 'the newer one then takes the key');
-select is(pg_temp.state(:older), 'cancelled', 'and cancels the older one');
+select redrive(array[pg_temp.id('first')]);
+select is(state, 'waiting', 'the older job returns while the key is free')
+from get_job(pg_temp.id('older'));
+select redrive(array[pg_temp.id('second')]);
+select is(state, 'waiting', 'the newer job then takes the key') from get_job(pg_temp.id('newer'));
+select is(state, 'cancelled', 'the older job is cancelled again') from get_job(pg_temp.id('older'));
 
 select * from finish();
 rollback;

@@ -25,7 +25,7 @@ select is(pg_temp.reasons('shared'), '{limit paused}', 'a paused named limit hol
 select pause_limit('api', '0');
 select is(pg_temp.reasons('shared'), '{}', 'a resumed one does not');
 select claim('shared', 'w');
-select is(pg_temp.reasons('shared'), '{named limit}', 'until it is exhausted');
+select is(pg_temp.reasons('shared'), '{named limit}', 'an exhausted one does');
 
 select * from finish();
 rollback;
