@@ -95,12 +95,12 @@ cluster: ## run the demo through a router and three shards; requires PL/Proxy
 	@$(MAKE) --no-print-directory demo ARGS='--cluster $(ARGS)'
 
 # tests/support/targets.py assigns the tests to these four targets.
-test: $(VENV)/.installed-test ## run the quick tests: SQL, migrations, client, workers, tasks and CLI
+test: $(VENV)/.installed-test ## run the core tests: the main paths, and those that detect the mutants of the SQL
 	@$(BIN)/python tools/ensure_server.py --tests $(ARGS)
-	$(PYTEST) --target=quick $(ARGS)
+	$(PYTEST) --target=core $(ARGS)
 
 # xdist would start the files with the fewest tests last, and here those take the longest.
-test-full: $(VENV)/.installed-dev ## run the other tests: races, installation, faults, integrations
+test-full: $(VENV)/.installed-dev ## run the other tests of CI
 	$(PYTEST) --target=full --no-loadscope-reorder $(ARGS)
 
 # The other folders test the SQL, the installation, the manual and the tools.
@@ -134,7 +134,7 @@ test-sql: $(VENV)/.installed-test ## run only the SQL tests
 
 test-all: test-15 test-18 ## run test and test-full on PostgreSQL 15 and 18
 
-lab: $(VENV)/.installed-dev ## run the slow tests and fault experiments: ARGS='workers --minutes 10'
+lab: $(VENV)/.installed-dev ## run all tests without reuse, and the fault experiments: ARGS='workers --minutes 10'
 	PYTHONPATH=tests $(BIN)/python -W ignore -m lab $(ARGS)
 
 check: $(VENV)/.installed-node ## run the linters and type checkers, and verify generated files

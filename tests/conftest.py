@@ -1,4 +1,4 @@
-"""Shared fixtures: one server per test process and a new database per test.
+"""Shared fixtures: one server per test process and a database without jobs per test.
 
 `database` and `empty_database` are URIs of an ordinary role that owns the database and the schema.
 `admin` is a superuser connection to the same database. See docs/internals/testing.md.
@@ -10,7 +10,8 @@ import os
 import secrets
 import signal
 import threading
-from contextlib import closing
+from contextlib import closing, contextmanager
+from functools import partial
 
 import psycopg
 import pytest
@@ -28,6 +29,7 @@ from support.postgres import running_server
 from support.postgres.cluster import routed_cluster, server_with_plproxy
 from support.postgres.executors import Source, executor_for, login_of
 from support.postgres.proxy import Proxy
+from support.postgres.reuse import lender_for
 from support.postgres.servers import Choice, install, wait_until
 from support.schema import pgtap
 from support.shared_server import SharedServer
@@ -41,7 +43,8 @@ pytest.register_assert_rewrite(
 )
 
 MAX_PROCESSES = 16  # each runs its own server
-SLOW_TIMEOUT = 3600  # seconds
+LAB_TIMEOUT = 3600  # seconds
+TEMPLATE = pytest.StashKey[str]()
 
 
 def pytest_addoption(parser):
@@ -55,12 +58,14 @@ def pytest_addoption(parser):
         choices=targets.NAMES,
         help="run only the tests of this make target; see docs/internals/testing.md",
     )
+    parser.addoption(
+        "--no-reuse", action="store_true", help="give each test a new database and new sessions"
+    )
     parser.addoption("--mutant", help="apply this mutation to the schema")
 
 
 @pytest.hookimpl(trylast=True)  # after pytest has chosen the colours of its own report
 def pytest_configure(config):
-    config.addinivalue_line("markers", "before_release: slow, and required before each release")
     config.pluginmanager.register(time_limit)
     # A shell starts background jobs with SIGINT ignored, and subprocesses would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -86,15 +91,15 @@ def _choice(config):
 def _target(config):
     """Return the target that limits the run, or None if the command line overrides --target."""
     target = config.getoption("--target")
-    if target == "quick":
+    if target == "core":
         # Other tests may need packages that `make test` does not install. So folders, -k and -m
-        # select among the quick tests.
+        # select among its tests.
         overridden = all(path.partition("::")[0].endswith(".py") for path in config.args)
     else:
         overridden = (
             config.args_source is pytest.Config.ArgsSource.ARGS
             or config.getoption("keyword")
-            or config.getoption("markexpr") != "not slow"
+            or config.getoption("markexpr") != "not lab"
         )
     return None if overridden else target
 
@@ -125,10 +130,10 @@ def pytest_ignore_collect(collection_path, config):
 @pytest.hookimpl(tryfirst=True)  # before -m selects tests
 def pytest_collection_modifyitems(config, items):
     for item in targets.slow_cases(items):
-        item.add_marker("slow")
+        item.add_marker("lab")
     for item in items:
-        if item.get_closest_marker("slow"):
-            item.add_marker(pytest.mark.timeout(SLOW_TIMEOUT))
+        if item.get_closest_marker("lab"):
+            item.add_marker(pytest.mark.timeout(LAB_TIMEOUT))
     if target := _target(config):
         others = [item for item in items if not targets.includes(target, item)]
         config.hook.pytest_deselected(items=others)
@@ -177,9 +182,9 @@ def pytest_terminal_summary(terminalreporter, config):
             terminalreporter.write_line(text.format(sum(counts), len(counts)))
     if LABEL in config.stash:
         terminalreporter.write_line(f"tested on {config.stash[LABEL]}")
-    if _target(config) == "quick":
-        terminalreporter.write_line("only quick tests were selected: see also `make test-full`")
-    elif config.getoption("--target") == "quick" and _lacked_a_module(terminalreporter):
+    if _target(config) == "core":
+        terminalreporter.write_line("only the core tests were selected: see also `make test-full`")
+    elif config.getoption("--target") == "core" and _lacked_a_module(terminalreporter):
         terminalreporter.write_line("a module is missing: run these files with `make test-full`")
 
 
@@ -287,28 +292,58 @@ def template(request, server):
             with psycopg.connect(server.dsn(name, server.owner)) as conn:
                 install_mutant(conn, named(mutant))
         server.compact_catalogs(name)
+        request.config.stash[TEMPLATE] = name
         yield name
+
+
+@pytest.fixture(scope="session")
+def template_with_clock(server, template):
+    """The name of a database with the schema and the clock of the interleaving tests."""
+    from harness.races.interleaving import install_clock
+
+    with server.database(template, prefix="pgq_template") as name:
+        install_clock(server.dsn(name, server.owner))
+        yield name
+
+
+@pytest.fixture(scope="session")
+def lend(request, server):
+    """A context manager for the owner's URI of a database that is like a clone of a template."""
+    # The pool can neither answer a request for a password nor read encrypted messages.
+    if request.config.getoption("--no-reuse") or not server.temporary:
+        yield partial(_clone, server)
+    else:
+        with lender_for(server) as lender:
+            yield lender.lend
 
 
 @pytest.fixture
 def empty_database(server):
     """The URI of a database without the schema."""
-    yield from _temporary(server, None)
+    with _clone(server, None) as dsn:
+        yield dsn
 
 
 @pytest.fixture
-def database(server, template):
-    """The URI of a database with the schema, a fresh clone of the template."""
-    yield from _temporary(server, template)
+def database(request, server, template, lend):
+    """The URI of a database with the schema, which other tests may have used. See `reuse`."""
+    marker = request.node.get_closest_marker
+    # The tests that override `template` change the schema, so they could not pass a database on.
+    is_overridden = template != request.config.stash.get(TEMPLATE, None)
+    is_new = is_overridden or marker("fresh") or marker("alone")
+    with _clone(server, template) if is_new else lend(template) as dsn:
+        yield dsn
 
 
 @pytest.fixture
 def old_database(server, release):
     """The URI of a database with the schema release that the test's parameter `release` names."""
-    yield from _temporary(server, server.template_of(release))
+    with _clone(server, server.template_of(release)) as dsn:
+        yield dsn
 
 
-def _temporary(server, template):
+@contextmanager
+def _clone(server, template):
     with server.database(template) as name:
         yield server.dsn(name, server.owner)
         no_session_left(server, name)
@@ -406,12 +441,12 @@ def client(database):
 
 
 @pytest.fixture(scope="module")
-def opened(server, template):
+def opened(template_with_clock, lend):
     """A `Stage` for interleaving tests, on one database for the whole module."""
     # Imported here so that pytest rewrites the module's assertions.
-    from harness.races.interleaving import staged
+    from harness.races.interleaving import Stage
 
-    with staged(server, template) as stage:
+    with lend(template_with_clock) as dsn, closing(Stage(dsn)) as stage:
         yield stage
 
 

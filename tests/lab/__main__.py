@@ -1,7 +1,7 @@
 """Runs the long and probabilistic tests: make lab ARGS='workers --minutes 10'.
 
-Without a command, runs the slow tests and then every experiment. An experiment that passes replaces
-its record in tests/lab/results and updates docs/reliability.md, unless it was given --no-save or an
+Without a command, runs all tests and then every experiment. An experiment that passes replaces its
+record in tests/lab/results and updates docs/reliability.md, unless it was given --no-save or an
 option that changes its method. The exit status is 1 if a test fails, a violation is found or a
 check examined nothing.
 """
@@ -30,9 +30,9 @@ COMMON_OPTIONS = ("seed", "minutes", "pg", "save", "note", *asdict(NO_DELAYS))
 
 def main(argv):
     if not argv:
-        return max(main([command]) for command in ("slow", *runnable_experiments()))
-    if argv[0] == "slow":
-        return run_slow_tests(argv[1:])
+        return max(main([command]) for command in ("tests", *runnable_experiments()))
+    if argv[0] == "tests":
+        return run_tests(argv[1:])
     options = build_parser().parse_args(argv)
     if options.name == "page":
         page.write()
@@ -40,9 +40,9 @@ def main(argv):
     return run_experiment(options)
 
 
-def run_slow_tests(arguments: list[str]) -> int:
+def run_tests(arguments: list[str]) -> int:
     with tempfile.NamedTemporaryFile() as report:
-        pytest = [sys.executable, "-m", "pytest", "-m", "slow", *arguments]
+        pytest = [sys.executable, "-m", "pytest", "-m", "", "--no-reuse", *arguments]
         if status := subprocess.call([*pytest, f"--junitxml={report.name}"], cwd=ROOT):
             return status
         cases = ElementTree.parse(report.name).iter("testcase")
@@ -64,7 +64,7 @@ def runnable_experiments():
 def build_parser():
     parser = argparse.ArgumentParser(prog="lab", description=__doc__)
     commands = parser.add_subparsers(metavar="COMMAND", required=True)
-    commands.add_parser("slow", help="Runs `pytest -m slow` with any further arguments.")
+    commands.add_parser("tests", help="Runs all tests without reuse. Takes pytest's arguments.")
     command = commands.add_parser("page", help="Generates docs/reliability.md from the records.")
     command.set_defaults(name="page")
     for name, experiment in EXPERIMENTS.items():

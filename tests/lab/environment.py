@@ -70,7 +70,7 @@ def describe(server):
 
 
 class PytestRun:
-    """Runs pytest in a subprocess, including slow tests, and parses its summary."""
+    """Runs pytest in a subprocess, with the tests marked `lab`, and parses its summary."""
 
     def __init__(self, *arguments, **environ):
         process = subprocess.run(

@@ -1,10 +1,12 @@
 """Assigns each test to the targets of the Makefile. Paths are relative to tests/python.
 
-Every test is either quick (`make test`) or full (`make test-full`). A test of either kind can also
-be versioned (`make test-versioned`), which means that CI repeats it on a second server version.
-Likewise, CI repeats the tests of `make test-python` on a second Python version.
+`make test` runs the core tests: those marked `core`, and those that `killers.json` records as
+detecting a mutant. `make test-full` runs all others, except those marked `lab`. CI repeats some
+tests of both targets on a second version of PostgreSQL (`make test-versioned`) or of Python
+(`make test-python`).
 """
 
+import json
 import re
 from collections import Counter
 from functools import cache
@@ -12,77 +14,12 @@ from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1] / "python"
 
-NAMES = ("quick", "full", "versioned", "python")
+NAMES = ("core", "full", "versioned", "python")
 
-QUICK = (
-    "cli/test_cli_conventions.py",
-    "cli/test_cli_enqueue.py",
-    "cli/test_cli_manage.py",
-    "cli/test_cli_parsing.py",
-    "cli/test_cli_queues.py",
-    "cli/test_cli_reference.py",
-    "client/test_async_client.py",
-    "client/test_client.py",
-    "client/test_client_columns.py",
-    "client/test_client_connections.py",
-    "client/test_client_errors.py",
-    "client/test_client_lifecycle.py",
-    "client/test_client_parity.py",
-    "client/test_enqueue_options.py",
-    "client/test_filter_keys.py",
-    "client/test_filters.py",
-    "client/test_json.py",
-    "client/test_lost_private_names.py",
-    "client/test_option_declarations.py",
-    "client/test_results.py",
-    "client/test_transfer.py",
-    "client/test_trees.py",
-    "docs/test_manual.py",
-    "handlers/test_cancel.py",
-    "handlers/test_failures.py",
-    "handlers/test_lost_leases.py",
-    "handlers/test_outcomes.py",
-    "handlers/test_progress.py",
-    "handlers/test_settlements.py",
-    "handlers/test_transactions.py",
-    "handlers/test_values.py",
-    "races/test_interleavings.py",
-    "races/test_interleavings_dedup.py",
-    "races/test_interleavings_groups.py",
-    "races/test_interleavings_trees.py",
-    "schema/test_catalog.py",
-    "schema/test_enqueue_paths.py",
-    "schema/test_lifecycle.py",
-    "schema/test_pgtap.py",
-    "tooling/test_executors.py",
-    "tooling/test_findings_listed.py",
-    "tooling/test_reference.py",
-    "tooling/test_style.py",
-    "tooling/test_table_map.py",
-    "tooling/test_targets.py",
-    "typed_tasks/test_task_arguments.py",
-    "typed_tasks/test_task_definitions.py",
-    "typed_tasks/test_task_costs.py",
-    "typed_tasks/test_task_schedules.py",
-    "typed_tasks/test_task_shortcuts.py",
-    "typed_tasks/test_task_signatures.py",
-    "typed_tasks/test_tasks.py",
-    "worker/test_async_worker.py",
-    "worker/test_claim.py",
-    "worker/test_consumers.py",
-    "worker/test_listener.py",
-    "worker/test_named_limits.py",
-    "worker/test_poll_policy.py",
-    "worker/test_steps.py",
-    "worker/test_worker.py",
-    "worker/test_worker_contract.py",
-    "worker/test_worker_stop.py",
-    "worker/test_worker_transaction.py",
-)
-"""The main tests of each part, and those that report an incomplete change.
+KILLERS = TESTS.parent / "lab" / "killers.json"
+"""The test that last detected each mutant. `make lab ARGS=mutants` writes this file.
 
-They may use only the packages of the extra `dev-test`. The tests of all other files are full. The
-markers `quick` and `full` make exceptions for single tests.
+Mutants that a catalog check detects need no entry.
 """
 
 VERSIONED = (
@@ -158,10 +95,10 @@ def slow_cases(items):
     """Yield the tests that belong to the lab although they have no marker `slow`."""
     seen = Counter()
     for item in items:
-        if item.get_closest_marker("slow"):
+        if item.get_closest_marker("lab"):
             continue
         no_target = _runner(item) == "loop in processes" and not may_include("python", item.path)
-        if no_target or item.get_closest_marker("before_release"):
+        if no_target:
             yield item
         elif sample := item.get_closest_marker("sample"):
             test = item.nodeid.partition("[")[0]
@@ -177,11 +114,19 @@ def includes(target, item):
         return target == only
     if target in ("versioned", "python"):
         return may_include(target, item.path) and not marker("one_version")
-    if _is_listed(item.path, QUICK):
-        quick = not marker("full")
-    else:
-        quick = bool(marker("quick")) and may_include("quick", item.path)
-    return quick == (target == "quick")
+    is_core = bool(marker("core")) or item.nodeid.removeprefix("tests/python/") in detectors()
+    return is_core == (target == "core")
+
+
+@cache
+def detectors():
+    """Return the ids of the tests that detect the recorded mutants."""
+    return {
+        f"schema/test_pgtap.py::test_pgtap[{name.removeprefix('tests/sql/').removesuffix('.sql')}]"
+        if name.endswith(".sql")
+        else name
+        for name in json.loads(KILLERS.read_text("utf-8")).values()
+    }
 
 
 @cache
@@ -192,7 +137,8 @@ def may_include(target, file):
     source = file.read_text("utf-8")
     if target == "versioned":
         return _is_listed(file, VERSIONED) or bool(_READS_THE_VERSION.search(source))
-    return target == "full" or _is_listed(file, QUICK) or "mark.quick" in source
+    files = {test.partition("::")[0] for test in detectors()}
+    return target == "full" or _is_listed(file, files) or "mark.core" in source
 
 
 def _runner(item):

@@ -18,18 +18,18 @@ class Operation:
     """The public SQL functions that it stands for."""
     job: dict
     """The options that it requires of the job."""
-    slow: bool
-    """Its cells run only with the slow tests, because it resembles another operation."""
+    in_lab: bool
+    """Its cells run only in the lab, because it resembles another operation."""
 
     @property
     def needs_router(self):
         return self.apply.func is move
 
 
-def operation(name, functions, *, job=None, slow=False, **arguments):
+def operation(name, functions, *, job=None, in_lab=False, **arguments):
     def register(apply):
         OPERATIONS[name] = Operation(
-            partial(apply, **arguments), functions.split(), job or {}, slow
+            partial(apply, **arguments), functions.split(), job or {}, in_lab
         )
         return apply
 
@@ -63,28 +63,28 @@ def settle(cell, job, action, how, *errors):
 
 
 @operation("ack", "claim ack", how="one")
-@operation("ack_many", "ack_many", slow=True, how="many")
-@operation("ack and claim", "settle_and_claim", slow=True, how="combined")
+@operation("ack_many", "ack_many", in_lab=True, how="many")
+@operation("ack and claim", "settle_and_claim", in_lab=True, how="combined")
 def ack(cell, how, job=None):
     assert settle(cell, job or cell.claim(), "ack", how) == "acked"
     record(cell, "done")
 
 
-@operation("pop", "pop", slow=True)
+@operation("pop", "pop", in_lab=True)
 def pop(cell):
     cell.make_ready()
     assert [job.payload for job in cell.client.pop(cell.q)] == ["x"]
     record(cell, "done")
 
 
-@operation("purge history", "purge_history", job={"keep_done": HOUR}, slow=True)
+@operation("purge history", "purge_history", job={"keep_done": HOUR}, in_lab=True)
 def purge_history(cell):
     ack(cell, "one")
     assert cell.client.purge_history(cell.q) >= 1
     cell.expected.discarded = True
 
 
-@operation("discard done", "ack_and_keep discard_done", slow=True)
+@operation("discard done", "ack_and_keep discard_done", in_lab=True)
 def discard_done(cell):
     job = cell.claim()
     assert cell.client.ack_and_keep(job.job_id, job.token, keep_done=HOUR) == "acked"
@@ -94,24 +94,24 @@ def discard_done(cell):
 
 
 @operation("retry", "retry", how="one")
-@operation("retry_many", "retry_many", slow=True, how="many")
-@operation("retry and claim", "settle_and_claim", slow=True, how="combined")
+@operation("retry_many", "retry_many", in_lab=True, how="many")
+@operation("retry and claim", "settle_and_claim", in_lab=True, how="combined")
 def retry(cell, how, job=None):
     assert settle(cell, job or cell.claim(), "retry", how, "failure") == "retried"
     cell.expected.failed_at.append(cell.now)
     cell.expected.run_at, cell.expected.backed_off = cell.now + BACKOFF, True
 
 
-@operation("release", "release", slow=True, how="one")
-@operation("release_many", "release_many", slow=True, how="many")
-@operation("unclaim", "settle_and_claim", slow=True, how="combined", action="unclaim")
+@operation("release", "release", in_lab=True, how="one")
+@operation("release_many", "release_many", in_lab=True, how="many")
+@operation("unclaim", "settle_and_claim", in_lab=True, how="combined", action="unclaim")
 def release(cell, how, action="release"):
     assert settle(cell, cell.claim(), action, how) == "released"
     cell.expected.attempt -= 1
     cell.expected.run_at = None
 
 
-@operation("wait and signal", "save_step wait_for signal", slow=True)
+@operation("wait and signal", "save_step wait_for signal", in_lab=True)
 def wait_and_signal(cell):
     job = cell.claim()
     assert cell.client.save_step(job.job_id, job.token, "first", 1).outcome == "saved"
@@ -122,7 +122,7 @@ def wait_and_signal(cell):
     cell.expected.run_at, cell.expected.waited = cell.now, True
 
 
-@operation("wait for any signal", "wait_for_any restart_attempts", slow=True)
+@operation("wait for any signal", "wait_for_any restart_attempts", in_lab=True)
 def wait_for_any(cell):
     job = cell.claim()
     assert cell.client.restart_attempts(job.job_id, job.token) == "restarted"
@@ -133,7 +133,7 @@ def wait_for_any(cell):
     cell.expected.run_at, cell.expected.waited = cell.now, True
 
 
-@operation("fail a step", "fail_step begin_step reopen_step release", slow=True)
+@operation("fail a step", "fail_step begin_step reopen_step release", in_lab=True)
 def fail_step(cell):
     job = cell.claim()
     assert cell.client.fail_step(job.job_id, job.token, "failing", 1).outcome == "failed"
@@ -145,7 +145,7 @@ def fail_step(cell):
     cell.expected.run_at = None
 
 
-@operation("own retry", "save_retry_state release", slow=True)
+@operation("own retry", "save_retry_state release", in_lab=True)
 def own_retry(cell):
     job = cell.claim()
     assert cell.client.save_retry_state(job.job_id, job.token, 1, error="failure") == "saved"
@@ -155,7 +155,7 @@ def own_retry(cell):
     cell.expected.run_at, cell.expected.released_after_failure = None, True
 
 
-@operation("early signal", "signal_by_external_id", job={"external_id": "e"}, slow=True)
+@operation("early signal", "signal_by_external_id", job={"external_id": "e"}, in_lab=True)
 def early_signal(cell):
     before = cell.job()
     sent = cell.client.signal_by_external_id(cell.q, "e", "go")
@@ -173,13 +173,13 @@ def let_lease_expire(cell):
 
 
 @operation("lease expiry", "sweep", sweep=lambda cell: cell.client.sweep())
-@operation("sweep_queue", "sweep_queue", slow=True, sweep=lambda c: c.client.sweep_queue(c.q))
+@operation("sweep_queue", "sweep_queue", in_lab=True, sweep=lambda c: c.client.sweep_queue(c.q))
 def lease_expiry(cell, sweep):
     let_lease_expire(cell)
     sweep(cell)
 
 
-@operation("suspend and resume", "suspend resume", slow=True)
+@operation("suspend and resume", "suspend resume", in_lab=True)
 def suspend_and_resume(cell):
     job_id = cell.job().job_id
     if not cell.options.get("suspended"):
@@ -190,7 +190,7 @@ def suspend_and_resume(cell):
 
 
 @operation("add child", "enqueue")
-@operation("add child and retry", "enqueue", slow=True, retried=True)
+@operation("add child and retry", "enqueue", in_lab=True, retried=True)
 def add_child(cell, retried=False):
     """Give the job a child, and let the child finish."""
     if retried:
@@ -203,8 +203,8 @@ def add_child(cell, retried=False):
         cell.expected.run_at = None
 
 
-@operation("pause_group", "pause_group resume_group", slow=True, limits=False)
-@operation("set_group_limits", "set_group_limits alter_group_limits", slow=True, limits=True)
+@operation("pause_group", "pause_group resume_group", in_lab=True, limits=False)
+@operation("set_group_limits", "set_group_limits alter_group_limits", in_lab=True, limits=True)
 def hold_group(cell, limits):
     """Hold the group of the job while a claim meets it, and restore the group's settings."""
     client, key = cell.client, cell.job().group_key or "g"
@@ -221,8 +221,8 @@ def hold_group(cell, limits):
         assert client.resume_group(cell.q, key)
 
 
-@operation("claim_group and ack", "claim_group", slow=True, action="ack")
-@operation("claim_group and retry", "claim_group", slow=True, action="retry")
+@operation("claim_group and ack", "claim_group", in_lab=True, action="ack")
+@operation("claim_group and retry", "claim_group", in_lab=True, action="retry")
 def claim_group(cell, action):
     """Claim a batch that starts with the job, settle the job, and release the others."""
     cell.make_ready()
@@ -236,8 +236,8 @@ def claim_group(cell, action):
         assert cell.client.release(each.job_id, each.token) == "released"
 
 
-@operation("reprioritize", "reprioritize", slow=True, priority=9)
-@operation("reprioritize retried", "reprioritize", slow=True, priority=-9, retried=True)
+@operation("reprioritize", "reprioritize", in_lab=True, priority=9)
+@operation("reprioritize retried", "reprioritize", in_lab=True, priority=-9, retried=True)
 def reprioritize(cell, priority, retried=False):
     if retried:
         retry(cell, "one")
@@ -248,8 +248,8 @@ def reprioritize(cell, priority, retried=False):
         cell.expected.run_at = None
 
 
-@operation("reschedule", "reschedule", slow=True)
-@operation("reschedule retried", "reschedule", slow=True, retried=True)
+@operation("reschedule", "reschedule", in_lab=True)
+@operation("reschedule retried", "reschedule", in_lab=True, retried=True)
 def reschedule(cell, retried=False):
     if retried:
         retry(cell, "one")
@@ -258,7 +258,7 @@ def reschedule(cell, retried=False):
     cell.expected.run_at, cell.expected.rescheduled = due, True
 
 
-@operation("release_dedup_key", "release_dedup_key", job={"dedup_key": "k"}, slow=True)
+@operation("release_dedup_key", "release_dedup_key", job={"dedup_key": "k"}, in_lab=True)
 def release_dedup_key(cell):
     held = cell.settings.get("policy") != "singleton"  # That policy uses the key as a group key.
     before = cell.job()
@@ -268,8 +268,8 @@ def release_dedup_key(cell):
     cell.expected.key_released = True
 
 
-@operation("cancel_tree", "cancel_tree", slow=True, running=False)
-@operation("cancel_tree running", "cancel_tree", slow=True, running=True)
+@operation("cancel_tree", "cancel_tree", in_lab=True, running=False)
+@operation("cancel_tree running", "cancel_tree", in_lab=True, running=True)
 def cancel_tree(cell, running):
     job = cell.claim() if running else cell.job()
     children = cell.rows("select from pgq_sql.jobs where parent_id = %s", job.job_id)
@@ -279,7 +279,7 @@ def cancel_tree(cell, running):
     record(cell, "cancelled")
 
 
-@operation("cancel retried", "cancel", job={"keep_done": HOUR}, slow=True)
+@operation("cancel retried", "cancel", job={"keep_done": HOUR}, in_lab=True)
 def cancel_retried(cell):
     retry(cell, "one")
     cell.expected.retry_due = cell.expected.run_at
@@ -287,7 +287,7 @@ def cancel_retried(cell):
 
 
 @operation("cancel", "cancel", running=False)
-@operation("cancel running", "cancel", slow=True, running=True)
+@operation("cancel running", "cancel", in_lab=True, running=True)
 def cancel(cell, running):
     job = cell.claim() if running else cell.job()
     assert cell.client.cancel(job.job_id, cascade=True) == "cancelled"
@@ -296,7 +296,7 @@ def cancel(cell, running):
 
 
 @operation("restore", "restore_job", job={"keep_done": HOUR}, running=False)
-@operation("restore running", "restore_job", job={"keep_done": HOUR}, slow=True, running=True)
+@operation("restore running", "restore_job", job={"keep_done": HOUR}, in_lab=True, running=True)
 def restore(cell, running):
     cancel(cell, running)
     outcome = cell.client.restore_job(cell.job().job_id)
@@ -307,8 +307,8 @@ def restore(cell, running):
 
 
 @operation("dead-letter", "dead_letter", how="one")
-@operation("dead_letter_many", "dead_letter_many", slow=True, how="many")
-@operation("dead-letter waiting", "dead_letter_job", slow=True, how=None)
+@operation("dead_letter_many", "dead_letter_many", in_lab=True, how="many")
+@operation("dead-letter waiting", "dead_letter_job", in_lab=True, how=None)
 def dead_letter(cell, how):
     if how:
         assert settle(cell, cell.claim(), "dead_letter", how, "failure") == "dead"
@@ -319,9 +319,9 @@ def dead_letter(cell, how):
 
 
 @operation("redrive", "redrive redrive_queue", how="one")
-@operation("redrive waiting", "redrive", slow=True, how=None)
-@operation("redrive by filter", "change_jobs", slow=True, how="one", by_filter=True)
-@operation("redrive imported", "redrive", slow=True, how="one", copy=True)
+@operation("redrive waiting", "redrive", in_lab=True, how=None)
+@operation("redrive by filter", "change_jobs", in_lab=True, how="one", by_filter=True)
+@operation("redrive imported", "redrive", in_lab=True, how="one", copy=True)
 def redrive(cell, how, by_filter=False, copy=False):
     dead_letter(cell, how)
     if copy:
@@ -371,7 +371,7 @@ def purge(cell):
 
 
 @operation("drop", "drop_queue", running=False)
-@operation("drop running", "drop_queue", slow=True, running=True)
+@operation("drop running", "drop_queue", in_lab=True, running=True)
 def drop(cell, running):
     if running:
         cell.claim()
@@ -386,7 +386,7 @@ def after_copy(cell):
 
 
 @operation("export and import", "import_jobs")
-@operation("import running", "import_jobs", slow=True, running=True)
+@operation("import running", "import_jobs", in_lab=True, running=True)
 def export_and_import(cell, running=False):
     if running:
         cell.claim()
@@ -398,7 +398,7 @@ def export_and_import(cell, running=False):
     after_copy(cell)
 
 
-@operation("import after purge", "import_jobs", slow=True)
+@operation("import after purge", "import_jobs", in_lab=True)
 def import_after_purge(cell):
     lines = list(cell.client.export_jobs(cell.queues))
     for queue in (cell.side, cell.q):
@@ -410,7 +410,7 @@ def import_after_purge(cell):
 
 
 @operation("move", "import_jobs", expired=True)
-@operation("move waiting", "import_jobs", slow=True, expired=False)
+@operation("move waiting", "import_jobs", in_lab=True, expired=False)
 def move(cell, expired):
     if expired:
         let_lease_expire(cell)

@@ -128,7 +128,7 @@ class MutantRunner:
 
     def pytest(self, *tests: str, mutant: str = "", called: Path | None = None) -> str | None:
         """Returns the first test that fails. Paths are relative to tests/python."""
-        command = [sys.executable, "-m", "pytest", "-xqrfE", "-m", "slow or not slow"]
+        command = [sys.executable, "-m", "pytest", "-xqrfE", "-m", ""]
         command += ["--tb=no" if mutant else "--tb=short", "--show-capture=no"]
         command += ["-p", "harness.mutation.coverage", "-p", "no:cacheprovider"]
         command += [f"--mutant={mutant}", *tests]

@@ -42,7 +42,7 @@ class Scenario:
     hangs: bool = False
     """Whether the worker must stop the handler in `hang`."""
     stops_worker: bool = False
-    slow: bool = False
+    in_lab: bool = False
     """Whether CI omits the scenario."""
 
     jobs: tuple = ("done 1",)

@@ -5,7 +5,7 @@ empty tables and reset sequences, so the first job has id 1 and its first claim 
 """
 
 from collections.abc import Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 
 import psycopg
@@ -80,8 +80,14 @@ class Race:
         return name if self.isolation == "read committed" else f"{name}-{self.isolation}"
 
 
+def install_clock(dsn):
+    """Replaces the clock of a database with one that a `Late` step can set forward."""
+    with psycopg.connect(dsn) as conn:
+        conn.execute(CLOCK.read_bytes())
+
+
 class Stage:
-    """A database with the test clock and a pool of sessions, reused between tests for speed."""
+    """The sessions of a database after `install_clock`, reused between tests for speed."""
 
     def __init__(self, dsn):
         self.dsn = dsn
@@ -89,7 +95,6 @@ class Stage:
         self._idle = []
         self._shared = {}
         self.conn = self.session()
-        self.conn.execute(CLOCK.read_bytes())
 
     def fresh(self, *steps):
         """Empties the database, returns all sessions to the pool and runs the steps."""
@@ -175,11 +180,10 @@ class Stage:
 def staged(server, template):
     """Yields a `Stage` on a new database."""
     with server.database(template) as name:
-        stage = Stage(server.dsn(name, server.owner))
-        try:
+        dsn = server.dsn(name, server.owner)
+        install_clock(dsn)
+        with closing(Stage(dsn)) as stage:
             yield stage
-        finally:
-            stage.close()
 
 
 def run_step(conn, step):

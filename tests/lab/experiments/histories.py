@@ -3,8 +3,8 @@
 Many sessions enqueue, claim, settle, cancel, suspend, reprioritize, redrive, replay, restore,
 resume failed pipelines and roll back at random. Some sessions are killed, and some runs inject
 pauses into the engine's race windows. Each session records its calls, their results and their
-times, and checkers verify that history afterwards. The slow tests confirm that the checkers detect
-faults injected into the engine.
+times, and checkers verify that history afterwards. Tests marked `lab` confirm that the checkers
+detect faults injected into the engine.
 
 Deadlocks are counted but are not violations: a producer that adds children to several running jobs
 can deadlock with a batch ack of those jobs.

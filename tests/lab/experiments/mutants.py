@@ -19,20 +19,14 @@ from harness.mutation.runner import PROCESSES, MutantRunner
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support.fixtures import dbname_of
-from support.postgres.servers import ROOT
 from support.schema import pgtap
+from support.targets import KILLERS
 
 SUMMARY = """
 The run selected {mutants selected} mutants. A test must detect each, except {equivalent mutants}
 that are equivalent to the original.
 """
 MAY_BE_ZERO = ("equivalent mutants",)
-KILLERS = ROOT / "tests" / "lab" / "killers.json"
-"""The test that last detected each mutant. Trying it first shortens a run by hours.
-
-Mutants that a catalog check detects need no entry.
-"""
-
 RECORDED_OPTIONS = ("sample",)
 
 

@@ -82,7 +82,7 @@ def test_a_failed_task_stops_its_typed_parent_until_the_redrive(app, tasks, clie
     assert ran == ["charge", "charge", "ship"]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_scenarios_on_celery(tmp_path):
     python = os.environ.get("PGQ_TEST_CELERY_PYTHON")
     if not (python and shutil.which("redis-server")):

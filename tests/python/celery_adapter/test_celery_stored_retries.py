@@ -35,7 +35,7 @@ with client:
 
 
 @pytest.mark.parametrize("release", ["0006"])
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_job_of_package_0_6_keeps_its_retries_and_arguments(old_database):
     before = run(installation("0.6").python, "-c", APPLICATION, dsn=old_database)
     migrate(old_database)

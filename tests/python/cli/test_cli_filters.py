@@ -88,7 +88,7 @@ def test_either_ids_or_a_filter_is_required(command):
     assert "exactly one of" in pgq(UNREACHABLE, command, fails=True).err
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_confirmation_and_progress_on_a_terminal(dsn):
     with on_a_terminal(dsn, "cancel", "-q", "1") as (_, terminal):
         read_until(terminal, b"Cancel 5 jobs?")

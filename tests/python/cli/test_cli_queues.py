@@ -7,6 +7,8 @@ from psycopg.conninfo import conninfo_to_dict
 
 from support.commands.cli import assert_usage_error, pgq, pgq_json
 
+pytestmark = pytest.mark.core
+
 FLAGS = (
     "--retry-backoff linear --retry-factor 1.5 --retry-jitter 0.5,1 --keep-dead 1h --policy short"
     " --rate-limit 3 --no-notify"

@@ -8,6 +8,8 @@ import typer
 from build_cli_reference import NOTES, render
 from pgq_sql.cli import app
 
+pytestmark = pytest.mark.core
+
 COMMANDS = dict(typer.main.get_command(app).commands)
 COMMANDS |= {
     f"{name} {word}": subcommand

@@ -74,7 +74,7 @@ def start_job(client, folder):
     return job_id
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_changes_restart_the_worker_gracefully(client, database, tmp_path):
     with supervisor(database, tmp_path) as process:
         first = start_job(client, tmp_path)
@@ -94,7 +94,7 @@ def test_changes_restart_the_worker_gracefully(client, database, tmp_path):
     assert "importing app failed: SyntaxError" in (tmp_path / "log").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_worker_of_pgq_sql_restarts_under_that_name(client, database, tmp_path):
     script = tmp_path / "bin/pgq-sql"
     script.parent.mkdir()
@@ -110,7 +110,7 @@ def test_a_worker_of_pgq_sql_restarts_under_that_name(client, database, tmp_path
     assert process.returncode == 0
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_the_worker_and_its_children_end_with_the_supervisor(number, client, database, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as unused:

@@ -326,7 +326,7 @@ def test_signal_lets_running_coroutines_finish(database, client, folder):
     assert out.startswith("claimed 5, acked 5,")
 
 
-@pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.lab)])
 def test_waits_for_an_unreachable_database(name, folder):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
@@ -353,7 +353,7 @@ def test_exits_on_permanent_errors(database, empty_database, folder):
     assert "pgq migrate" in result.err
 
 
-@pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.lab)])
 def test_waits_for_a_missing_queue(name, database, client, folder):
     client.drop_queue("mails")
     with started(database, folder, f"jobs:{name}", "--poll-interval", "100ms") as process:

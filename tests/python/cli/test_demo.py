@@ -43,7 +43,7 @@ def demo(monkeypatch, capsys):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_removes_the_schema_it_installed(demo, empty_database):
     out, err = demo(f"--dsn={empty_database}")
     assert err == ""
@@ -91,7 +91,7 @@ def test_failed_check_sets_the_exit_status(demo, database, monkeypatch):
     assert "check failed: wrong count" in demo(f"--dsn={database}", status=1).out
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_keep_prints_working_commands(demo):
     # The server must outlast the process.
     out = pgq(None, "demo", "--limit=3", "--keep").out
@@ -106,8 +106,7 @@ def test_keep_prints_working_commands(demo):
     assert not Path(conninfo_to_dict(dsn)["host"]).exists()
 
 
-@pytest.mark.full
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_kept_server_outlasts_a_killed_demo(demo):
     command = [sys.executable, "-m", "pgq_sql", "demo", "--web", "--keep", "--port=0", "--json"]
     with tempfile.TemporaryDirectory() as folder:

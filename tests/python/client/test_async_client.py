@@ -16,6 +16,8 @@ from support.install.install_methods import NEWEST
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 
+pytestmark = pytest.mark.core
+
 
 def methods(kind):
     return {

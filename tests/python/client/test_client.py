@@ -15,6 +15,8 @@ from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, TimestampLoader
 from support.client.clients import claim_one
 from support.install.install_methods import NEWEST
 
+pytestmark = pytest.mark.core
+
 SECOND = timedelta(seconds=1)
 LONG_AGO = datetime(2000, 1, 1, tzinfo=UTC)
 

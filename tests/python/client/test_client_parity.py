@@ -4,11 +4,15 @@ import dataclasses
 import inspect
 from typing import get_args, get_type_hints
 
+import pytest
+
 from pgq_sql import Client, Job, Tree
 from pgq_sql._sql_interface._catalog import FUNCTIONS, OPTIONS
 from pgq_sql._sql_interface._options import EnqueueOptions, OutboxOptions
 from pgq_sql.tasks import JobOptions
 from support.guards import assert_lists
+
+pytestmark = pytest.mark.core
 
 # Methods without a SQL function.
 CLIENT_ONLY = {"check", "close", "wait", "is_router", "list_shards", "queue_shard", "shard_client"}

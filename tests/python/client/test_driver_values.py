@@ -155,7 +155,7 @@ def test_encoding_of_the_session(database, encoding):
     "schema",
     [
         'Odd %(queue)s %s % "x" :queue ::y \\:z $1 \' ä',
-        *(pytest.param(name, marks=pytest.mark.slow) for name in ("a:b", "\\")),
+        *(pytest.param(name, marks=pytest.mark.lab) for name in ("a:b", "\\")),
     ],
 )
 def test_special_characters_in_the_schema_name(empty_database, schema):

@@ -201,7 +201,7 @@ def test_cli(client, dsn, queue, text):
     "charset",
     [
         "EUC_JP",
-        *(pytest.param(name, marks=pytest.mark.slow) for name in ("EUC_KR", "EUC_CN", "WIN1252")),
+        *(pytest.param(name, marks=pytest.mark.lab) for name in ("EUC_KR", "EUC_CN", "WIN1252")),
     ],
 )
 def test_the_server_accepts_what_is_not_escaped(conn, charset):

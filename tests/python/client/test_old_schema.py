@@ -74,7 +74,7 @@ def test_commands_print_one_line_and_change_nothing(old_database, release):
 
 
 @oldest_and_previous
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_dashboard_asks_for_the_migration(old_database, release):
     with TestClient(create_app(old_database, auth=lambda _: True)) as web:
         for path in ("/", "/jobs", "/workers"):
@@ -141,7 +141,7 @@ def test_a_worker_does_not_wait_for_an_installation(empty_database):
     assert "pgq migrate" in caught.value.hint
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_router_is_upgraded_after_its_shards(cluster, connect):
     cluster.place("q", 1)
     old_router = (

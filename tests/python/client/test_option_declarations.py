@@ -13,6 +13,8 @@ from pgq_sql.cli._commands.settings import SETTINGS
 from pgq_sql.cli._input import job_options
 from support.guards import assert_lists
 
+pytestmark = pytest.mark.core
+
 ROOT = Path(__file__).parents[3]
 
 

@@ -120,7 +120,7 @@ class TestWorkers:
         assert seen[0]["schedule"] == "often"
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_days_with_restarts_and_a_clock_that_jumps(database):
     """The simulated days include the start of DST in Berlin and its end on Lord Howe Island."""
     begin = datetime(2027, 3, 27, tzinfo=UTC)

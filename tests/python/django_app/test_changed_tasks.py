@@ -218,7 +218,7 @@ def work(project, *flags):
     project.manage("pgq", "worker", "--until-idle", *flags)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_changes_safe_orders_and_recovery(tmp_path, database, client):
     cases = dict(enumerate(all_cases(), 1))  # by the ids that their jobs will have
     original, changed = (Project(tmp_path / name, database) for name in ("original", "changed"))

@@ -166,7 +166,7 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_task_that_is_stopped_in_a_child_sends_no_task_finished(shop):
     shop.write(
         "shop/tasks.py",

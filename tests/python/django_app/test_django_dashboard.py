@@ -22,7 +22,7 @@ SETTINGS = """
 """
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_dashboard_in_a_test_database(tmp_path, server):
     with server.database() as name:
         run_cases(Project(tmp_path, server.dsn(name)))  # the administrator may create databases

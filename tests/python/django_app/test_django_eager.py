@@ -164,13 +164,13 @@ def shop(tmp_path, server, database):
     return project
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_djangos_runner(shop):
     shop.write("shop/tests.py", TESTS)
     assert "Ran 13 tests" in shop.manage("test", "shop.tests").stderr
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_pytest_django(shop):
     shop.write("shop/tests.py", TESTS)
     assert "13 passed" in shop.python("-m", "pytest", "-q", "--ds=settings", "shop/tests.py").stdout

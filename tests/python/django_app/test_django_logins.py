@@ -98,7 +98,7 @@ def page(url):
     [
         "",
         "shop.tasks:HANDLERS --processes=1",
-        pytest.param("--processes=1", marks=pytest.mark.slow),
+        pytest.param("--processes=1", marks=pytest.mark.lab),
     ],
 )
 @pytest.mark.sample(2)
@@ -107,7 +107,7 @@ def test_worker(start_and_rotate, client, arguments):
     run_job(client)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_async_worker_with_metrics(start_and_rotate, client):
     options = "--metrics-port=0", "--queue-metrics"
     port = start_and_rotate(r"(?<=port )\d+", "worker", "shop.tasks:ASYNC", *options)
@@ -116,14 +116,14 @@ def test_async_worker_with_metrics(start_and_rotate, client):
     assert 'queue="unserved"' in page(f"http://127.0.0.1:{port}/metrics")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_web(start_and_rotate, client):
     client.create_queue("unserved")
     with logged_in(start_and_rotate(r"http://\S+token=\w+", "web", "--port=0")) as http:
         assert "unserved" in http.get("/").text
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_outbox(start_and_rotate, client, database):
     client.create_queue("out")
     start_and_rotate("queues out", "outbox", "out", "--target-dsn", database)

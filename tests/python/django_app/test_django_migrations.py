@@ -81,7 +81,7 @@ def test_migrate_installs_the_same_catalog(new_project, connect, database, conn,
     assert done == _install.Change(NEWEST, NEWEST, repaired=False)
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_several_steps_share_a_transaction_and_keep_the_jobs(new_project, connect):
     _install.migrate(new_project.dsn, to="0001")
     conn = connect(new_project.dsn)
@@ -180,7 +180,7 @@ def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(new_projec
     assert migrated.execute("select payload from pgq_sql.claim('q', 'w')").fetchall() == [(7,)]
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, conn):
     new_project.script(f"""{START}
         for name in {RELEASES!r}:

@@ -203,12 +203,12 @@ def test_djangos_runner(shop):
     assert "Ran 12 tests" in shop.manage("test", "shop.tests").stderr
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_pytest_django(shop):
     assert "5 passed" in shop.python(*PYTEST).stdout
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_parallel_runs_on_kept_databases(shop):
     name = conninfo_to_dict(shop.dsn)["dbname"]
     try:
@@ -223,6 +223,6 @@ def test_parallel_runs_on_kept_databases(shop):
                 conn.execute(sql.SQL("drop database if exists {} with (force)").format(kept))
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_xdist(shop):
     assert "17 passed" in shop.python(*PYTEST, "shop/tests.py", "-n2").stdout

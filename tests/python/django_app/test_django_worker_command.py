@@ -122,7 +122,7 @@ def test_the_variable_is_ignored_without_django(monkeypatch, caplog):
     assert not caplog.records
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_reload_watches_the_project_from_any_directory(shop, client, tmp_path_factory):
     pytest.importorskip("watchfiles")
     log = (elsewhere := tmp_path_factory.mktemp("elsewhere")) / "log"

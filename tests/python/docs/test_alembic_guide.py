@@ -149,7 +149,7 @@ VERSION_TABLE = pytest.mark.parametrize("has_version_table", [False, True], ids=
 
 
 @VERSION_TABLE
-@pytest.mark.slow
+@pytest.mark.lab
 def test_replicas_fail_without_the_lock(
     project, replicas, empty_database, target, has_version_table
 ):
@@ -196,7 +196,7 @@ def test_a_replica_continues_after_another_has_died(project, replicas, target):
     assert target.execute("table alembic_version").fetchall() == [("r2",)]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_lock_that_waits_deadlocks_with_a_concurrent_index(project, replicas, target):
     waiting = LOCK.replace("pg_try_advisory_lock", "true from pg_advisory_lock")
     write_environment(project / "app", waiting + CONFIGURE, GATE, ORDERS, INDEX)
@@ -330,7 +330,7 @@ def roll_back_one_tenant(project, dsn, conn, *revisions):
     assert scalar(conn, "select to_regclass('south.orders')") is None
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_tenant_removes_the_shared_queue_only_if_it_is_empty(project, empty_database, target):
     upgrade_tenants(project, empty_database, target, INSTALL)
     downgrade = (empty_database, "-x", "tenant=south", "downgrade", "base")

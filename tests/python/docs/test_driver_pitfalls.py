@@ -146,7 +146,7 @@ def test_postgres_js_encodes_json_text_again(conn, database, tmp_path):
         assert take_payloads(conn) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_drizzle_expands_an_array(conn, database, tmp_path, jobs):
     folder = folder_with("drizzle-orm", NodeProject, tmp_path)
@@ -196,7 +196,7 @@ def prisma(tmp_path_factory):
     return query
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_prisma_throws_on_a_record_after_the_commit(conn, database, prisma):
     problem, remedy = (call.replace("...", "'q'") for call in pitfall("Prisma", "enqueue"))
 
@@ -206,7 +206,7 @@ def test_prisma_throws_on_a_record_after_the_commit(conn, database, prisma):
     assert prisma(database, remedy) == [{"job_id": 2, "outcome": "inserted"}]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_prisma_throws_on_an_interval(conn, database, prisma):
     job = scalar(conn, "select job_id from pgq_sql.enqueue('q')")
     problem, seconds = pitfall("Prisma", "get_job")
@@ -217,7 +217,7 @@ def test_prisma_throws_on_an_interval(conn, database, prisma):
     assert prisma(database, problem.replace("*", columns)) == [{"state": "ready", "lease": "30"}]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_prisma_shifts_a_date(conn, role, connect, prisma):
     dsn, noon = role(), "2100-01-01T12:00:00.000Z"
     user = conninfo_to_dict(dsn)["user"]
@@ -264,7 +264,7 @@ def test_sqlalchemy_rolls_back_without_a_commit(conn, database):
     engine.dispose()
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("method", ["select_value", "select_one", "select_rows", "select_all"])
 def test_rails_caches_a_repeated_enqueue(conn, database, method):
     _, remedy = pitfall("Rails", f"`{method}`")
@@ -275,7 +275,7 @@ def test_rails_caches_a_repeated_enqueue(conn, database, method):
         assert len(take_payloads(conn)) == jobs
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_rails_caches_a_repeated_claim(conn, database):
     conn.execute("select pgq_sql.enqueue('q') from generate_series(1, 4)")
     claim = "select job_id from pgq_sql.claim('q', 'w')"
@@ -301,7 +301,7 @@ def laravel(dsn, replica, statement, *, fails=False):
     return php("Illuminate/Database", dsn, program, fails=fails)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_laravel_selects_on_the_read_connection(conn, database, replica):
     problem, remedy = (f'$db->{call}("{ENQUEUE}")' for call in pitfall("Laravel", "read"))
 
@@ -311,7 +311,7 @@ def test_laravel_selects_on_the_read_connection(conn, database, replica):
     assert take_payloads(conn) == [{}, {}]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_laravel_drops_a_time_zone(conn, database, replica):
     conn.execute(f"alter database {conn.info.dbname} set timezone = 'UTC'")
     _, remedy = pitfall("Laravel", "time zone")
@@ -326,7 +326,7 @@ def test_laravel_drops_a_time_zone(conn, database, replica):
     assert conn.execute(hours).fetchall() == [(12,), (17,)]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_doctrine_fetches_from_a_replica(conn, database, replica):
     user, password = replica
     fetch, remedy = pitfall("Doctrine", "replica")
@@ -345,7 +345,7 @@ def test_doctrine_fetches_from_a_replica(conn, database, replica):
     assert take_payloads(conn) == [{}]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_sequelize_selects_on_a_replica(conn, database, replica, tmp_path):
     folder = folder_with("sequelize", NodeProject, tmp_path)
     user, password = replica

@@ -70,7 +70,7 @@ def test_the_page_quotes_the_example():
         assert source in (EXAMPLE / name).read_text()
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_revisions_of_the_example_match_its_models(project):
     shutil.copytree(EXAMPLE, project, dirs_exist_ok=True)
     for command in ("upgrade head", "check", "downgrade base"):
@@ -105,7 +105,7 @@ def test_the_whole_page(project, empty_database):
         assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("report",)]
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_example_of_the_previous_release_passes_its_tests_after_the_upgrade(project):
     shutil.copytree(tree(PREVIOUS_PACKAGE) / "examples/fastapi", project, dirs_exist_ok=True)
     upgrade = code("docs/howto/alembic.md#Upgrade in a revision", "python")

@@ -97,7 +97,7 @@ def process_worker(client, database, tmp_path):
 
 
 @pytest.mark.usefixtures("process_worker")
-@pytest.mark.slow
+@pytest.mark.lab
 def test_jobs_keep_timing_out(client, conn, database, tmp_path):
     def is_reported():
         return any(one.finding == "failing jobs hold slots" for one in client.doctor())

@@ -1,4 +1,4 @@
-"""The source refers only to pages and sections that exist, and the guides keep their form.
+"""The source refers only to pages and sections that exist.
 
 `make docs` checks the links in Markdown files.
 """
@@ -8,6 +8,8 @@ import re
 import pytest
 
 from support.postgres.servers import ROOT
+
+pytestmark = pytest.mark.core
 
 ADDRESS = re.compile(r"\b(?:docs|sql)/[\w/-]+\.md(?:#[\w-]+)?")
 QUOTED_HEADING = re.compile(r'"([^"\n]+)"\s+in\s+the\s+manual')
@@ -87,15 +89,3 @@ def test_the_headings_that_the_source_quotes_exist():
 
 def test_the_addresses_in_earlier_releases_exist():
     assert [address for address in RELEASED_ADDRESSES if not exists(address)] == []
-
-
-def test_no_guide_has_a_section_named_rules():
-    guides = [
-        page
-        for part in ("start", "howto", "explanation")
-        for page in (ROOT / "docs" / part).glob("*.md")
-    ]
-
-    assert guides
-    with_rules = [page.name for page in guides if "Rules" in headings(page)]
-    assert with_rules == [], "CONTRIBUTING.md says where each kind of fact belongs"

@@ -216,7 +216,7 @@ def test_a_call_that_cannot_commit_changes_nothing(conn, worker, clause, command
     assert jobs(conn) == [(0, None)]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("background_workers", ["off", "on"])
 def test_pg_cron(request, background_workers):
     bindir = bindir_for(request.config.stash[CHOICE])

@@ -68,7 +68,7 @@ def search(page, query):
         ("retry", "docs/howto/retries"),
         ("unique job", "docs/howto/dedup"),
         pytest.param(
-            "list_workers", "docs/reference/python/client#list_workers", marks=pytest.mark.slow
+            "list_workers", "docs/reference/python/client#list_workers", marks=pytest.mark.lab
         ),
     ],
 )
@@ -83,17 +83,17 @@ def test_search_finds_the_page_first_or_second(page, query, found):
         ("run a job every day", "schedules"),
         ("delete old jobs", "maintenance"),
         ("rate limit per tenant", "rate-limits"),
-        pytest.param("exponential backoff", "retries", marks=pytest.mark.slow),
-        pytest.param("delay a job", "enqueue", marks=pytest.mark.slow),
-        pytest.param("graceful shutdown", "workers", marks=pytest.mark.slow),
-        pytest.param("pgbouncer", "connections", marks=pytest.mark.slow),
-        pytest.param("prevent duplicate jobs", "dedup", marks=pytest.mark.slow),
-        pytest.param("run jobs in order", "groups", marks=pytest.mark.slow),
-        pytest.param("job priority", "enqueue", marks=pytest.mark.slow),
-        pytest.param("database permissions", "access", marks=pytest.mark.slow),
+        pytest.param("exponential backoff", "retries", marks=pytest.mark.lab),
+        pytest.param("delay a job", "enqueue", marks=pytest.mark.lab),
+        pytest.param("graceful shutdown", "workers", marks=pytest.mark.lab),
+        pytest.param("pgbouncer", "connections", marks=pytest.mark.lab),
+        pytest.param("prevent duplicate jobs", "dedup", marks=pytest.mark.lab),
+        pytest.param("run jobs in order", "groups", marks=pytest.mark.lab),
+        pytest.param("job priority", "enqueue", marks=pytest.mark.lab),
+        pytest.param("database permissions", "access", marks=pytest.mark.lab),
     ],
 )
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_search_for_a_need_finds_its_guide_first(page, query, guide):
     assert search(page, query)[0].partition("#")[0] == f"docs/howto/{guide}"
 
@@ -114,7 +114,7 @@ def test_search_for_a_symptom_finds_the_troubleshooting_page(page, query):
     assert search(page, query)[0].startswith("docs/howto/troubleshoot")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("query", ["lease", "locking"])
 def test_guides_rank_above_the_changelog_and_the_internals(page, query):
     kinds = re.findall("howto|internals|CHANGELOG", " ".join(search(page, query)))

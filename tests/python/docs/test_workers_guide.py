@@ -63,7 +63,7 @@ def test_handlers(client, conn, capsys):
     assert conn.execute("select sum(at) from events").fetchone() == (3,)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_script_creates_its_queue(client, conn, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
     command = [sys.executable, "-c", code(HANDLERS, "python")]
@@ -102,7 +102,7 @@ def test_run_time_limit(conn):
     assert conn.execute(lease).fetchone() == (timedelta(hours=1),)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("command", COMMANDS)
 def test_commands(client, database, tmp_path, monkeypatch, command):
     monkeypatch.setenv("PGQ_DSN", database)

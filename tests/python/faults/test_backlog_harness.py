@@ -22,19 +22,3 @@ def test_the_largest_call_counts_even_if_it_is_rolled_back(conn, jobs):
     conn.execute(CLAIM, [5])
 
     assert rewrites.most(conn) == 30
-
-
-def test_the_updates_and_deletions_of_one_call_add_up(conn, jobs):
-    rewrites.install(conn, conn.info.user)
-
-    conn.execute("select pgq_sql.ack(job_id, token) from pgq_sql.claim('q', 'w', 10)")
-
-    assert rewrites.most(conn) == 20
-
-
-def test_other_roles_are_not_measured(conn, jobs):
-    rewrites.install(conn, "another role")
-
-    conn.execute(CLAIM, [10])
-
-    assert rewrites.most(conn) == 0

@@ -14,7 +14,7 @@ from support.postgres.sql import scalar
 
 
 @pytest.mark.parametrize(
-    "kind", ["threads", "tasks", pytest.param("children", marks=pytest.mark.slow)]
+    "kind", ["threads", "tasks", pytest.param("children", marks=pytest.mark.lab)]
 )
 @pytest.mark.sample(2)
 def test_the_job_of_a_killed_worker_takes_effect_once(conn, database, tmp_path, kind):
@@ -43,7 +43,7 @@ def test_the_job_of_a_killed_worker_takes_effect_once(conn, database, tmp_path, 
     assert rows(conn, "select worker from ledger.effect") == [(successor.name,)]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_every_kind_of_fault_under_load(private, private_database, tmp_path):
     chaos = Chaos(private, private_database, 1, tmp_path)
     faults = [

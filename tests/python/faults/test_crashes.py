@@ -85,7 +85,7 @@ def test_at_most_one_async_call_fails_after_a_restart(private, private_database)
     assert asyncio.run(count_failures()) <= 1
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_crashes_under_load(private, private_database):
     run = Crashes(private, private_database, seed=1)
 
@@ -97,7 +97,7 @@ def test_crashes_under_load(private, private_database):
     assert private.node.amcheck(dbname_of(private_database)) == []
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_crash_under_a_mixed_load(private, private_database):
     totals = MixedLoad(private, private_database, seed=1, duration=8).run(crashes=1)
 
@@ -106,7 +106,7 @@ def test_a_crash_under_a_mixed_load(private, private_database):
     assert totals.lost == totals.duplicated == totals.dead == 0
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_amcheck_detects_a_corrupt_index(private):
     with private.server.database() as name:
         with private.server.admin(name) as admin:

@@ -13,7 +13,7 @@ import pytest
 from support.install.upgrade import column
 from support.postgres.servers import wait_until
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 JOBS, WORKERS, DEPLOYMENTS, MAX_CRASHES = 18, 6, 6, 6
 TIMEOUT = 240

@@ -46,7 +46,7 @@ def blocked_database(private, private_database):
             private.node.set("alter system reset synchronous_standby_names")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_command_warns_of_another_programs_notifications(private, blocked_database):
     command = [sys.executable, "-m", "pgq_sql", "doctor", "--json", "--dsn", blocked_database]
     ended = subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=TIMEOUT)

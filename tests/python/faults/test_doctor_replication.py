@@ -12,7 +12,7 @@ CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 SAMPLE = "insert into pgq_sql.queue_minute (minute, queue_id) values (now(), 0)"
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_what_holds_back_vacuum(private, private_database):
     private.node.set("alter system set max_prepared_transactions = 1")
     private.node.set("alter system set hot_standby_feedback = on")

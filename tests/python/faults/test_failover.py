@@ -64,7 +64,7 @@ def test_a_lagging_standby_reissues_no_id_or_token(cluster):
         assert client.ack(current.job_id, current.token) == "acked"
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("synchronous", [True, False], ids=["synchronous", "asynchronous"])
 def test_failover_under_load(cluster, synchronous):
     run = Failovers(cluster, 1, synchronous=synchronous)

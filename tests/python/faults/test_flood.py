@@ -10,7 +10,7 @@ from support.postgres.servers import wait_until
 from support.worker.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
 from support.worker.workers import listening
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 SECONDS = 4.0
 

@@ -12,11 +12,11 @@ from dataclasses import dataclass, field
 import pytest
 
 from harness.load.random_calls import RandomCaller, run_callers
-from harness.races.interleaving import Stage
+from harness.races.interleaving import Stage, install_clock
 from support.postgres.servers import wait_until
 from support.schema.injection import inject, wrap
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 QUEUES = {
     # Jobs fail and expire quickly, so that sweeps have work.
@@ -56,6 +56,7 @@ WEIGHTS = {
 
 @pytest.fixture
 def stage(database):
+    install_clock(database)
     with closing(Stage(database)) as stage:
         stage.fresh(*(f"create_queue('{name}', {options})" for name, options in QUEUES.items()))
         stage.conn.execute("create table public.superseded (job_id bigint)")

@@ -11,7 +11,7 @@ import pytest
 from harness.load.actors import rows
 from support.postgres.sql import scalar
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 TABLES = """
 create table public.busy (group_key text primary key, job_id bigint);

@@ -11,9 +11,9 @@ import pytest
 
 from harness.load.actors import columns
 from harness.load.random_calls import RandomCaller, run_callers
-from harness.races.interleaving import Stage
+from harness.races.interleaving import Stage, install_clock
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 EXPECTED_ERRORS = {
     "JQ003",  # the parent, dependency or dead job no longer exists
@@ -47,6 +47,7 @@ WEIGHTS = {
 
 @pytest.fixture
 def stage(database):
+    install_clock(database)
     with closing(Stage(database)) as stage:
         stage.fresh(
             "create_queue('q', visibility_timeout => '250 ms', retry_delay => '0')",

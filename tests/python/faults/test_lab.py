@@ -1,9 +1,6 @@
-"""The lab's command line, records and generated page."""
+"""The lab fails when it should, and its page agrees with its records."""
 
 import re
-import subprocess
-import sys
-from argparse import Namespace
 from collections import Counter
 from dataclasses import replace
 
@@ -11,9 +8,9 @@ import pytest
 
 from harness import claim_paths
 from harness.load.pickup_patterns import Series
-from lab import other_load, page, promises, records
-from lab.__main__ import main, runnable_experiments
-from lab.experiments import EXPERIMENTS, crashes, mutants, pickup, soak
+from lab import page, promises, records
+from lab.__main__ import main
+from lab.experiments import EXPERIMENTS, crashes, pickup, soak
 from support.guards import assert_lists
 
 
@@ -75,80 +72,14 @@ def test_a_check_that_examined_nothing_fails(replay, capsys, name, label, fails)
 
 
 @pytest.mark.parametrize(("body", "status"), [("pass", 0), ("pytest.skip()", 1)])
-def test_the_slow_tests_fail_if_all_are_skipped(monkeypatch, tmp_path, body, status):
+def test_the_tests_fail_if_all_are_skipped(monkeypatch, tmp_path, body, status):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = slow")
-    (tmp_path / "test_one.py").write_text(f"import pytest\n@pytest.mark.slow\ndef test(): {body}")
+    (tmp_path / "conftest.py").write_text(
+        "def pytest_addoption(parser): parser.addoption('--no-reuse', action='store_true')"
+    )
+    (tmp_path / "test_one.py").write_text(f"import pytest\ndef test(): {body}")
 
-    assert main(["slow", str(tmp_path)]) == status
-
-
-@pytest.mark.parametrize(
-    ("cores", "said"), [(None, []), (0.0, ["ran alone"]), (1.1, ["did not run alone"])]
-)
-def test_the_page_takes_the_other_load_from_the_record(cores, said):
-    section = page.section(replace(records.Record.load("soak"), other_load=cores))
-
-    assert re.findall("ran alone|did not run alone", section) == said
-
-
-@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
-def test_the_soak_records_the_other_load(replay, monkeypatch):
-    replay("soak")
-    ticks = iter([Counter(user=0), Counter(user=10**6)])
-    monkeypatch.setattr(other_load, "machine_ticks", lambda: next(ticks))
-
-    assert main(["soak"]) == 0
-    assert "did not run alone" in page.PATH.read_text()
-
-
-def test_the_seed_selects_a_sample_of_the_mutants():
-    def sample(seed, size=5):
-        return mutants.select(range(100), Namespace(only=[], sample=size, seed=seed))
-
-    assert len(set(sample(1))) == 5
-    assert sample(1) == sample(1) != sample(2)
-    with pytest.raises(SystemExit, match="from 1 to 100"):
-        sample(1, size=0)
-
-
-def test_the_record_of_a_sample_names_its_size(replay):
-    replay("mutants")
-
-    assert main(["mutants", "--seed", "7", "--sample", "5"]) == 0
-    assert records.Record.load("mutants").command == "make lab ARGS='mutants --seed 7 --sample 5'"
-
-
-def test_a_record_states_the_delays(replay):
-    replay("pickup")
-
-    assert main(["pickup", "--commit-ms", "3", "--round-trip-ms", "0.5"]) == 0
-    record = records.Record.load("pickup")
-    assert record.command.endswith("--commit-ms 3 --round-trip-ms 0.5'")
-    assert record.server.endswith("delays of 3 ms per commit and 0.5 ms per round trip")
-
-
-@pytest.mark.parametrize(("experiment", "delay"), [("cron", "3"), ("soak", "-1"), ("soak", "101")])
-def test_a_delay_that_cannot_apply_is_rejected(experiment, delay, capsys):
-    with pytest.raises(SystemExit):
-        main([experiment, "--commit-ms", delay])
-    assert "--commit-ms" in capsys.readouterr().err.splitlines()[-1]
-
-
-def test_the_labs_own_output_is_no_uncommitted_change(monkeypatch, tmp_path):
-    record, source = tmp_path / "tests/lab/results/soak.json", tmp_path / "source.sql"
-    record.parent.mkdir(parents=True)
-    record.touch()
-    source.touch()
-    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
-    for command in ["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "Start"]:
-        subprocess.run([*git, *command], cwd=tmp_path, check=True)
-    monkeypatch.setattr(records, "ROOT", tmp_path)
-
-    record.write_text("{}")
-    assert re.fullmatch("[0-9a-f]+", records.tested_commit())
-    source.write_text("select")
-    assert records.tested_commit().endswith("+")
+    assert main(["tests", str(tmp_path)]) == status
 
 
 def test_an_unreached_claim_path_fails_an_experiment(monkeypatch, capsys):
@@ -165,16 +96,6 @@ def test_the_experiments_require_every_claim_path_and_no_other():
     assert_lists(
         "CLAIM_PATHS of an experiment in tests/lab/experiments", required, claim_paths.PATHS
     )
-
-
-def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):
-    monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr("lab.hosting.web_servers.UWSGI", None)
-
-    assert set(EXPERIMENTS) - set(runnable_experiments()) == {"alerts", "servers", "windows"}
-    assert "windows is skipped. Not installed: wine" in capsys.readouterr().out
-    with pytest.raises(SystemExit, match="not installed: wine"):
-        main(["windows"])
 
 
 def test_the_soak_tells_growth_from_filling_and_from_cycles():

@@ -80,7 +80,7 @@ def test_a_listener_reads_its_password_file_only_if_the_pool_has_no_password(tls
                 assert conn.info.user == tls.owner
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_django_supplies_the_login_that_a_listener_lacks(tls, tmp_path):
     other, password = tls.create_role()
     write_password_file(tmp_path / "pgpass", other, password)

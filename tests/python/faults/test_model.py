@@ -15,10 +15,7 @@ QUICK = {"lease-true", "lease-TOKEN_NOT_CHECKED"}
 @pytest.mark.skipif(bool(missing()), reason=f"not installed: {', '.join(missing())}")
 @pytest.mark.parametrize(
     "case",
-    [
-        case if str(case) in QUICK else pytest.param(case, marks=pytest.mark.slow)
-        for case in cases()
-    ],
+    [case if str(case) in QUICK else pytest.param(case, marks=pytest.mark.lab) for case in cases()],
     ids=str,
 )
 def test_model(case):

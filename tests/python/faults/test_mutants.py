@@ -41,7 +41,7 @@ def test_every_pattern_finds_mutants():
     assert [kind for kind in KINDS if found[kind] < MIN_MUTANTS.get(kind, 10)] == []
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_every_mutant_can_be_installed(conn):
     """A mutant that fails to install would wrongly count as detected."""
     with conn.transaction():
@@ -67,13 +67,13 @@ def test_a_new_condition_renames_no_mutant():
     assert before.items() < after.items()
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("name", KILLERS)
 def test_a_mutant_is_detected(server, template, name):
     assert MutantRunner(server, template).pytest(KILLERS[name], mutant=name) == KILLERS[name]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("kind", DECLARED)
 def test_a_catalog_check_detects_the_mutant(server, template, kind):
     mutant = next(mutant for mutant in mutants() if mutant.kind == kind)

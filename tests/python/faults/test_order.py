@@ -11,7 +11,7 @@ import pytest
 from harness.load.order import Order, Plan
 from harness.load.order_faults import FAULTS
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 PLANS: dict[str, Plan] = {
     "default": Plan(1, duration=3),

@@ -9,7 +9,7 @@ from harness.load.actor_pool import is_drained
 from harness.load.actors import rows
 from support.postgres.sql import scalar
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 RUNNING = "lease_until > clock_timestamp()"
 NEVER_CLAIMED = "token = 0 and redrives is null"

@@ -50,7 +50,7 @@ def test_no_function_uses_a_shadow_object(caller, conn, admin):
     assert count_escalations(admin) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize(
     "change",
     [
@@ -64,7 +64,7 @@ def test_an_unsafe_search_path_is_detected(caller, conn, admin, change):
     assert compare_calls(conn, caller, every=3).failures or count_escalations(admin)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.skipif(not has_sqlsmith(), reason="no sqlsmith on PATH")
 def test_random_statements_change_nothing(conn, admin, role):
     conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")

@@ -18,7 +18,7 @@ from pgq_sql import Snooze
 from support.postgres.private_server import PrivateServer
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_restart_and_a_failover(server_programs):
     with (
         PrivateServer(server_programs) as private,

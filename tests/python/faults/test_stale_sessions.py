@@ -47,7 +47,7 @@ def backend(client):
     return pid
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_switchover_that_leaves_the_old_primary_read_only(server_programs):
     started, resume, record = threading.Barrier(4), threading.Event(), Record()
 

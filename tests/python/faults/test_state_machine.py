@@ -66,7 +66,7 @@ def stage(server, template):
 
 
 @pytest.mark.parametrize(
-    ("runs", "distinct_results"), [(10, 10), pytest.param(40, 20, marks=pytest.mark.slow)]
+    ("runs", "distinct_results"), [(10, 10), pytest.param(40, 20, marks=pytest.mark.lab)]
 )
 def test_the_queue_matches_the_model(stage, runs, distinct_results):
     claim_paths.observe(stage.dsn)
@@ -79,7 +79,7 @@ def test_the_faults_install(conn):
     inject(conn, *FAULTS.values(), *(change for _, change in CLAIM_FAULTS.values()))
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("fault", FAULTS)
 def test_an_injected_fault_is_detected(stage, fault):
     inject(stage.conn, FAULTS[fault])
@@ -87,7 +87,7 @@ def test_an_injected_fault_is_detected(stage, fault):
         play_kind(stage, "plain", seed=1, runs=1000)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("fault", CLAIM_FAULTS)
 def test_a_wrong_choice_of_jobs_is_detected(stage, fault):
     kind, change = CLAIM_FAULTS[fault]
@@ -96,7 +96,7 @@ def test_a_wrong_choice_of_jobs_is_detected(stage, fault):
         play_kind(stage, kind, seed=1, runs=100)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("path", claim_paths.PATHS)
 def test_a_wrong_lease_on_one_claim_path_is_detected(stage, path):
     claim_paths.observe(stage.dsn)

@@ -12,7 +12,7 @@ from harness.load.actors import ISOLATION
 from harness.load.stress import Plan, Stress
 from harness.load.stress_faults import FAULTS
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.lab
 
 UNSWEPT = Plan(1, duration=3, sweeps=False)
 SWEPT = Plan(1, duration=3, abandon=0.2, visibility_timeout=0.2)

@@ -113,7 +113,7 @@ def test_a_restart_keeps_the_jobs_and_a_crash_only_the_settings(private, install
     installation.assert_recovered(private.server)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_repeated_crashes_before_any_wal_flush_reuse_nothing(private, private_database):
     migrate(private_database, unlogged=True)
     with session(private_database) as conn:
@@ -182,7 +182,7 @@ def test_a_crash_soon_after_the_change_to_logged_reuses_nothing(private, private
     assert all(new > old for old, new in zip(before, after, strict=True))
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_promotion(private):
     with tempfile.TemporaryDirectory(prefix="pgq-standby-") as folder:
         standby = private.node.copy(Path(folder), private.server.port + 1)
@@ -203,7 +203,7 @@ def test_a_promotion(private):
             private.node.start()
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_crash_after_dump_and_restore(private, installation):
     server, programs = private.server, private.node.bindir
     with server.admin() as admin:

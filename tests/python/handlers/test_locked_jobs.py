@@ -224,7 +224,7 @@ def test_jobs_that_are_settled_together_with_locked_jobs(mode, scene):
     ("lease", "seconds"),
     [
         pytest.param(2 * SECOND, 3, id="after the lease"),
-        pytest.param(HOUR, 20, id="after the call timeout", marks=pytest.mark.slow),
+        pytest.param(HOUR, 20, id="after the call timeout", marks=pytest.mark.lab),
     ],
 )
 def test_a_transaction_that_ends_late(mode, scene, lease, seconds):

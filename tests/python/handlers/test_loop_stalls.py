@@ -109,7 +109,7 @@ def test_an_async_task_of_a_sync_worker_is_located(database, caplog):
     assert "render (" in warning
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_pause_of_all_threads_causes_no_warning(work, monkeypatch, caplog):
     set_timings(monkeypatch, loop_check=1.0)
 

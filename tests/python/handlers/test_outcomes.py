@@ -5,6 +5,8 @@ import pytest
 from pgq_sql import AsyncRunningJob, DeadLetter, RunningJob
 from support.worker.modes import MODES
 
+pytestmark = pytest.mark.core
+
 
 def double(job, value):
     return [job.attempt, 2 * value]

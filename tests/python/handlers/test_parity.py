@@ -14,7 +14,7 @@ from harness.parity.setups import KINDS, Setup
 from pgq_sql import AsyncBatch, AsyncRunningJob, Batch, RunningJob, worker
 from support.postgres.servers import ROOT
 
-QUICK = [name for name, one in SCENARIOS.items() if not one.slow]
+IN_CI = [name for name, one in SCENARIOS.items() if not one.in_lab]
 TASK_SAMPLE = [
     "fields",
     "dead_letter",
@@ -26,7 +26,7 @@ TASK_SAMPLE = [
 
 @pytest.mark.parametrize(
     ("setup", "names"),
-    [(Setup(level="repeatable read"), QUICK), (Setup(typed=True), TASK_SAMPLE)],
+    [(Setup(level="repeatable read"), IN_CI), (Setup(typed=True), TASK_SAMPLE)],
     ids=["handlers", "tasks"],
 )
 @pytest.mark.sample(2)

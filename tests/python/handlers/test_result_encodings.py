@@ -15,11 +15,11 @@ from support.client.drivers import DRIVERS
 from support.postgres.servers import install
 
 STORABLE, LACKING = {"a": ["§"]}, {"a": ["\N{GRINNING FACE}"]}
-SLOW = [pytest.param(name, marks=pytest.mark.slow) for name in ("EUC_JP", "EUC_TW")]
+IN_LAB = [pytest.param(name, marks=pytest.mark.lab) for name in ("EUC_JP", "EUC_TW")]
 only_latin1 = pytest.mark.parametrize("dsn", ["LATIN1"], indirect=True)
 
 
-@pytest.fixture(scope="module", params=["LATIN1", *SLOW])
+@pytest.fixture(scope="module", params=["LATIN1", *IN_LAB])
 def dsn(server, request):
     name = f"pgq_test_{secrets.token_hex(6)}"
     with server.admin() as admin:

@@ -63,6 +63,6 @@ def test_effects_and_results_are_those_of_the_model(mode, client, conn):
     check(mode, client, conn, range(first, first + 3))
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_many_programs(mode, client, conn):
     check(mode, client, conn, range(100, 250))

@@ -50,7 +50,7 @@ def test_a_script_is_printed_with_a_warning(caplog):
     assert "run only on PostgreSQL" in caplog.text
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_dialect_that_extends_that_of_postgresql(conn, connect):
     engine = sa.create_engine(
         "postgresql+psycopg://", creator=partial(connect, autocommit=False), poolclass=sa.NullPool

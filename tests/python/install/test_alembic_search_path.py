@@ -124,7 +124,7 @@ class TestConfigure:
         command.downgrade(config, "base")
         assert versions(database) == ("base", NEWEST)
 
-    @pytest.mark.before_release
+    @pytest.mark.lab
     def test_finds_every_queue_schema(self, project, database):
         _install.migrate(database, schema=ODD_SCHEMA, to="0001")
         config = project(database, f"{sql.Identifier(ODD_SCHEMA).as_string()}, pgq_sql, public")
@@ -198,7 +198,6 @@ class TestConfigure:
         alembic(database, "upgrade", "head", cwd=folder)
         assert versions(database) == ("app_3", NEWEST)
 
-    @pytest.mark.quick
     @pytest.mark.parametrize("path", ["public", "pgq_sql, public"])
     def test_hides_only_the_queues_entities(self, project, database, conn, path):
         """Calls the filter as alembic_utils does."""
@@ -232,7 +231,6 @@ class TestConfigure:
             assert compared("grant_table", "grant", table="invoices")
 
 
-@pytest.mark.quick
 class TestHintsForPublic:
     @staticmethod
     def follow(dsn, error):
@@ -282,7 +280,6 @@ class TestHintsForPublic:
 
 
 class TestPlugin:
-    @pytest.mark.quick
     def test_adds_little_to_later_queries(self, database):
         program = (
             "before = min(count_calls() for _ in range(5))\n"
@@ -291,7 +288,6 @@ class TestPlugin:
         )
         run(sys.executable, "-c", READS_REVISION + program, dsn=database)
 
-    @pytest.mark.quick
     @pytest.mark.parametrize("event", ["before_execute", "before_cursor_execute"])
     def test_does_not_fail_a_running_event(self, database, event):
         program = (
@@ -303,7 +299,6 @@ class TestPlugin:
         )
         run(sys.executable, "-c", READS_REVISION + program, dsn=database)
 
-    @pytest.mark.quick
     def test_accepts_a_changed_plugin_interface(self):
         program = "from _pgq_sql_alembic import plugin; plugin.setup(object(), 1, version=2)"
         run(sys.executable, "-c", program)

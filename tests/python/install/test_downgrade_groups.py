@@ -4,7 +4,7 @@ import pytest
 
 from support.install.upgrade import column, migrate, value
 
-pytestmark = pytest.mark.before_release
+pytestmark = pytest.mark.lab
 
 HELD = """
 select create_queue('q', group_limit => unlimited(),

@@ -5,7 +5,7 @@ import pytest
 
 from support.install.upgrade import column, migrate, value
 
-pytestmark = pytest.mark.before_release
+pytestmark = pytest.mark.lab
 
 
 @pytest.fixture

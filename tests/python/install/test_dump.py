@@ -84,7 +84,7 @@ def test_a_dump_has_no_fragile_white_space(database: str, bindir: Path) -> None:
     assert [line for line in dump.split(b"\n") if b"\r" in line or line != line.rstrip()] == []
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_grant_access_restores_omitted_privileges(
     server: Server, conn: Connection, database: str, role: Callable[[], str], bindir: Path
 ) -> None:
@@ -99,7 +99,7 @@ def test_grant_access_restores_omitted_privileges(
             assert schema(restored) == schema(conn)
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_restore_into_a_newer_server(server: Server, bindir: Path) -> None:
     found = max(installations(), key=lambda each: each.major, default=None)
     if found is None or found.major <= server.version // 10000:
@@ -133,7 +133,7 @@ def test_queues_work_with_a_publication_of_all_tables(
         "alter function pgq_sql.claim set jit = on",
     ],
 )
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_checks_detect_lost_data(
     conn: Connection, role: Callable[[], str], fault: LiteralString
 ) -> None:
@@ -145,7 +145,7 @@ def test_the_checks_detect_lost_data(
 
 
 @pytest.mark.parametrize("start", previous_in_ci([OLDER[0], PREVIOUS]))
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_an_upgraded_schema_dumps_like_a_new_one(
     start: str,
     server: Server,

@@ -38,7 +38,7 @@ def conn(session):
     return conn
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_pgq_migrate_upgrades_and_builds_them(database, session):
     pgq(database, "migrate")
     conn = session()
@@ -46,7 +46,7 @@ def test_pgq_migrate_upgrades_and_builds_them(database, session):
     assert column(conn, FINDINGS) == []
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_hint_of_doctor_builds_them(conn):
     assert column(conn, FINDINGS) == ["index missing: indexes of history"]
     index_history(conn)

@@ -51,7 +51,7 @@ def test_install_and_remove_under_any_schema_name(
 
 
 @pytest.mark.one_version
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate")
     pgq(empty_database, "migrate", "--schema", "Jobs")
@@ -61,7 +61,7 @@ def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> 
     assert catalog.read(empty, "Jobs") == {}
 
 
-@pytest.mark.quick
+@pytest.mark.core
 def test_alembic_installs_and_removes_the_schema(
     empty_database: str, empty: Connection, conn: Connection
 ) -> None:
@@ -97,7 +97,7 @@ def test_the_version_table_matches_schema_version(conn: Connection) -> None:
     )
 
 
-@pytest.mark.quick
+@pytest.mark.core
 def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate", "--schema", ODD_SCHEMA)
     quoted = '"' + ODD_SCHEMA.replace('"', '""') + '"'
@@ -174,7 +174,7 @@ CHANGES: dict[str, LiteralString] = {
 
 
 @pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES.keys())
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_comparison_detects_a_change(change: LiteralString, conn: Connection) -> None:
     before = catalog.read(conn)
     conn.execute("set search_path = pgq_sql, pg_temp")

@@ -193,7 +193,7 @@ def test_a_revision_can_be_added_later(
     assert read(engine)["version_table"] == [NEWEST]
 
 
-@pytest.mark.parametrize("driver", ["psycopg", pytest.param("none", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("driver", ["psycopg", pytest.param("none", marks=pytest.mark.lab)])
 def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(
     driver, empty_database, engine, conn, tmp_path
 ):
@@ -212,7 +212,7 @@ def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(
         assert connection.scalar(sa.text("select payload from pgq_sql.claim('q', 'w')")) == 7
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_our_alembic_in_a_given_transaction(engine: sa.Engine) -> None:
     config = Config(ROOT / "alembic.ini")
     with engine.connect() as connection:

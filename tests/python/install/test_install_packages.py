@@ -85,7 +85,7 @@ class Environment:
 @pytest.fixture(
     params=[
         "wheel",
-        *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("sdist", "editable")),
+        *(pytest.param(kind, marks=pytest.mark.lab) for kind in ("sdist", "editable")),
     ],
     scope="module",
 )
@@ -94,7 +94,7 @@ def environment(request, packages, tmp_path_factory) -> Environment:
     return Environment(tmp_path_factory.mktemp("venv"), packages.of(request.param))
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_up_and_down_from_anywhere(
     environment: Environment, empty_database: str, conn: psycopg.Connection[Any]
 ) -> None:
@@ -115,7 +115,7 @@ def test_up_and_down_from_anywhere(
         assert catalog.read(empty) == catalog.read(conn)
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_second_command(environment: Environment, database: str) -> None:
     """The usage lines and the hints of each command have its own name."""
     for name in ("pgq", "pgq-sql"):
@@ -138,7 +138,7 @@ def test_completion_of_the_second_command(environment: Environment, client, data
     assert run("bash", "-c", script, dsn=database, cwd=environment.folder, env=env).out == "mails\n"
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None:
     """Pytest loads the plugin automatically, and its fixtures work."""
     (environment.folder / "test_x.py").write_text(
@@ -155,7 +155,7 @@ def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None
     assert "1 passed" in result
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_dashboard(environment: Environment, client, database: str) -> None:
     command = (environment.bin / "pgq", "web", "--port=0", "--dsn", database)
     with (

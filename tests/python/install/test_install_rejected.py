@@ -195,7 +195,7 @@ def test_an_upgrade_waits_for_another(empty_database: str, server: Server) -> No
         assert second.result() == _install.Change(NEWEST, NEWEST)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_twenty_processes_at_once(empty_database: str, conn: Connection) -> None:
     def upgrade(number: int) -> Done:
         if number % 2:
@@ -208,7 +208,7 @@ def test_twenty_processes_at_once(empty_database: str, conn: Connection) -> None
         assert catalog.read(empty) == catalog.read(conn)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_twenty_threads_at_once(empty_database: str) -> None:
     def many(**options: Any) -> list[_install.Change]:
         with ThreadPoolExecutor(20) as threads:

@@ -24,7 +24,7 @@ AFTERWARDS = "create table afterwards as select 1 / (nextval('public.attempts') 
 
 def each(*tools):
     cases = [
-        pytest.param(tool, id=tool.name, marks=() if tool is Knex else pytest.mark.slow)
+        pytest.param(tool, id=tool.name, marks=() if tool is Knex else pytest.mark.lab)
         for tool in tools
     ]
     return pytest.mark.parametrize("project", cases, indirect=True)
@@ -104,7 +104,7 @@ def test_an_upgrade_is_part_of_the_migration_and_keeps_the_jobs(
         server.drop_role(worker, target.info.dbname)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @each(*TOOLS)
 @pytest.mark.parametrize("first", [PREVIOUS, NEWEST])
 def test_the_history_replays_on_a_new_database(project, first, empty_database, target, expected):

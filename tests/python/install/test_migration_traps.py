@@ -172,7 +172,7 @@ def test_the_version_table_is_in_our_schema(empty_database: str) -> None:
     assert tables == [("pgq_sql",)]
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_lock_does_not_keep_alembic_from_committing(empty_database: str) -> None:
     alembic(empty_database, "upgrade", "head")
     with psycopg.connect(empty_database) as conn:
@@ -234,7 +234,7 @@ def test_an_error_of_the_connection_is_one_line(server: Server) -> None:
     )
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_logging_is_left_alone(empty_database: str) -> None:
     """fileConfig(), as in Alembic's own template, would switch an application's loggers off."""
     mine = logging.getLogger("an.application")

@@ -192,7 +192,7 @@ def test_the_tool_rejects_and_deletes_an_older_file(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("release", previous_in_ci(OLDER[2:], also="0003"))
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_files_in_git_upgrade_an_older_release(old_database, previous, conn, tmp_path):
     tree("0.12")  # Skips the test in a copy without the Git history.
     commands = "\n".join(re.findall(r"(?m)^\$ (git archive .*)$", text_of(GUIDE)))
@@ -206,7 +206,7 @@ def test_the_files_in_git_upgrade_an_older_release(old_database, previous, conn,
     assert value(previous, "select payload from pgq_sql.claim('q', 'w')") == 7
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_archive_has_what_the_command_prints_for_every_release(tmp_path):
     run(sys.executable, "tools/build_plain_sql.py", "--archive", tmp_path)
     starts = {"install.sql": "base"} | {f"upgrade_from_{old}.sql": old for old in OLDER}

@@ -84,7 +84,7 @@ DAMAGE = {
 }
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_installation_findings(conn, empty_database, role):
     name = login(role())[0]
     conn.execute("select create_queue('q'), grant_access(%s, 'producer')", [name])
@@ -120,7 +120,7 @@ def test_interrupted_builds(conn, empty_database):
     assert column(conn, INDEXES) == indexes
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_findings_about_jobs(conn, empty_database):
     conn.execute("""
         select create_queue('pay', max_attempts => 1, dead_group => 'block');
@@ -142,7 +142,7 @@ def test_findings_about_jobs(conn, empty_database):
         resolve(conn, empty_database, finding)
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_every_function_can_be_restored_from_its_file(conn, empty_database):
     names = column(conn, "select split_part(signature, '(', 1) from routine")
     tables = "".join(path.read_text() for path in ROOT.glob("sql/tables/*.sql"))
@@ -164,7 +164,7 @@ def test_every_function_can_be_restored_from_its_file(conn, empty_database):
     assert hints(conn, "function changed") == []
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_repair_after_loading_a_structure_dump(pytestconfig, role, database, empty_database):
     """ActiveRecord dumps structure.sql with these options."""
     pg_dump = programs(pytestconfig.stash[CHOICE]) / "pg_dump"

@@ -35,7 +35,7 @@ def test_force_needs_a_removal(database, command):
     assert "only to a removal" in pgq(database, *command.split(), "--force", fails=True).err
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_job_that_commits_while_the_removal_waits_stops_it(conn, connect):
     def run():
         with remover.transaction():

@@ -68,7 +68,7 @@ def publisher(pytestconfig):
         yield private.server, bindir
 
 
-@pytest.mark.parametrize("via_root", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("via_root", [False, pytest.param(True, marks=pytest.mark.lab)])
 @pytest.mark.parametrize("release", previous_in_ci(["0001", PREVIOUS], also="0001"))
 @pytest.mark.sample(2)
 def test_a_replica_follows_and_takes_over(publisher, release, via_root):
@@ -125,7 +125,7 @@ from (select array['{"name": "s", "queue": "q", "cron": "@yearly"}'::jsonb]) l (
 """
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_replica_receives_the_definitions_of_schedules_from_its_publisher(publisher):
     server, bindir = publisher
     with (
@@ -152,7 +152,7 @@ def test_a_replica_receives_the_definitions_of_schedules_from_its_publisher(publ
             assert scalar(here, query) == scalar(there, query) is not None
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_an_upgraded_replica_follows_the_sweeps_of_0013(publisher):
     server, bindir = publisher
     with (
@@ -180,7 +180,7 @@ def test_an_upgraded_replica_follows_the_sweeps_of_0013(publisher):
 
 
 @pytest.mark.parametrize("takes_over", [False, True])
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_replica_keeps_the_history_of_0001_until_it_is_moved(publisher, takes_over):
     server, bindir = publisher
     with (

@@ -56,7 +56,7 @@ def test_restore_over_the_same_database(options, database, conn, connect, role, 
     assert_queues_work(connect(), worker, before)
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_restore_over_an_upgraded_database(server, target, empty_database, role, dump):
     _install.migrate(empty_database, to="0001")
     user, password = login(role())
@@ -157,7 +157,7 @@ def test_a_repair_does_not_hide_changed_functions(database, conn):
     }
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_backup_role_keeps_its_grants(database, conn, role, dump):
     backup = role()
     name = login(backup)[0]

@@ -110,7 +110,7 @@ def test_workers_of_both_packages_continue_each_others_jobs(
     assert [job for job in client.list_jobs() if job.state != "done"] == []
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_commands(database, conn):
     def output(command):
         return json.loads(pgq(PREVIOUS_PACKAGE, database, *command.split(), "--json").out)

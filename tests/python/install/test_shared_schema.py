@@ -70,7 +70,7 @@ def findings(conn):
 
 
 class TestList:
-    @pytest.mark.quick
+    @pytest.mark.core
     def test_is_fresh(self):
         for path, text in build_sql_objects.build().items():
             assert path.read_text() == text, "run make sql"
@@ -82,7 +82,7 @@ class TestList:
         done = run(python, "-c", PRINT_COMPARED_FUNCTIONS, database)
         assert done.out.splitlines() == ["pgq_sql.mine()"]
 
-    @pytest.mark.before_release
+    @pytest.mark.lab
     def test_has_the_objects_of_each_release(self, empty_database, empty):
         empty.execute("set search_path = pgq_sql")
         for release in (*OLDER, NEWEST):
@@ -139,7 +139,7 @@ class TestConflicts:
         with pytest.raises(psycopg.errors.DuplicateObject, match=r"function repair\(\)"):
             _install.migrate(empty_database)
 
-    @pytest.mark.before_release
+    @pytest.mark.lab
     def test_what_a_downgrade_keeps_is_no_conflict_without_comments(
         self, pytestconfig, database, empty_database
     ):
@@ -269,7 +269,7 @@ class TestDoctor:
         assert findings(conn) == []
         assert application(conn) == before
 
-    @pytest.mark.slow
+    @pytest.mark.lab
     def test_the_declaration_survives_migrations(self, empty_database, empty):
         empty.execute("create schema pgq_sql")
         declare_shared(empty)

@@ -100,7 +100,7 @@ def test_a_removal_keeps_an_empty_schema_that_is_declared_as_shared(
     assert value(conn, "select obj_description('pgq_sql'::regnamespace)") == "Shared with pgq_sql"
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_installation_and_removal_with_django(empty_database, conn, role, tmp_path):
     before, project = add_application(conn, role), Project(tmp_path, empty_database)
     assert project.manage("migrate").stderr.count(NOT_EMPTY) == 1
@@ -148,7 +148,7 @@ def test_upgrade_with_the_file_of_changes(old_database):
 
 
 @pytest.mark.parametrize("route", ["pgq migrate", "alembic", "plain SQL"])
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_migrations_that_end_at_earlier_releases(route, empty_database, conn, role, tmp_path):
     """An application's revisions name each release, and a new database runs all of them."""
     _install.migrate(empty_database, to="0001")

@@ -88,7 +88,7 @@ def test_a_change_does_not_overlook_an_uncommitted_job(conn, connect, call):
         other.execute(f"select pgq_sql.{call}")
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_downgrade_keeps_jobs_and_range_and_makes_the_tables_logged(database, conn):
     migrate(database, shard=5, unlogged=True)
     conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")

@@ -128,7 +128,7 @@ class TestRenamedSchema:
         project.manage("migrate")
         assert value(conn, "select background.create_queue('q')")
 
-    @pytest.mark.before_release
+    @pytest.mark.lab
     def test_a_complete_upgrade_repairs_it(self, empty_database, empty):
         _install.migrate(empty_database, to=PREVIOUS)
         rename(empty, "background")

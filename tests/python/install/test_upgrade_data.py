@@ -37,7 +37,7 @@ def every_method(runs_in_ci):
     """Parametrize `method` and `older`. The pairs that the predicate rejects run in the lab."""
     cases = []
     for release, (migration, name) in product(OLDER, METHODS.items()):
-        marks = [] if runs_in_ci(name, release) else [pytest.mark.slow]
+        marks = [] if runs_in_ci(name, release) else [pytest.mark.lab]
         if (name, release) != ("pgq migrate", PREVIOUS):
             marks.append(pytest.mark.one_version)
         cases.append(pytest.param(migration, release, id=f"{release}-{name}", marks=marks))
@@ -219,8 +219,9 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
     assert without_kept(conn, older) == before
 
 
-@pytest.mark.quick
-@pytest.mark.parametrize("older", oldest_and_previous_in_ci(), indirect=True)
+@pytest.mark.parametrize(
+    "older", oldest_and_previous_in_ci(previous=[pytest.mark.core]), indirect=True
+)
 def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None:
     roles = create_roles(as_role)
     populate(conn)
@@ -228,7 +229,7 @@ def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None
     finish_jobs(roles)
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_jobs_of_the_new_release_finish_after_a_downgrade(
     older: str, conn: Connection, as_role: AsRole
 ) -> None:
@@ -277,7 +278,7 @@ def test_schedules_keep_their_meaning(older: str, conn: Connection) -> None:
 
 @from_0001
 @pytest.mark.one_version
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_no_schedule_prevents_removing_the_schema(conn: Connection) -> None:
     migrate(conn)
     conn.execute("select create_queue('q'), schedule('last', 'q', '0 0 L * *')")
@@ -365,7 +366,7 @@ def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:
     assert set(conn.execute(query, {"tables": tables})) == before
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_upgraded_schema_with_history_can_be_removed(conn: Connection) -> None:
     write_history(conn)
     migrate(conn)

@@ -58,7 +58,7 @@ def test_a_queue_that_chose_forever_still_keeps_its_expired_jobs(conn):
     assert column(conn, kept) == ["before", "after"]
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_second_upgrade_leaves_the_default_of_forever(conn):
     for release in (NEWEST, "0012", NEWEST):
         migrate(conn, release)

@@ -171,8 +171,8 @@ def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, 
 
 
 @from_0013
-@pytest.mark.parametrize("end", ["0013", pytest.param("0001", marks=pytest.mark.slow)])
-@pytest.mark.before_release
+@pytest.mark.parametrize("end", ["0013", pytest.param("0001", marks=pytest.mark.lab)])
+@pytest.mark.lab
 def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
     history = column(conn, HISTORY)
     for release in (NEWEST, end, NEWEST):

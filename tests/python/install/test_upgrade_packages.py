@@ -78,7 +78,7 @@ def test_client_and_worker_continue_after_an_upgrade(package, empty_database):
         assert [job.payload for job in client.list_jobs(state="dead")] == ["fails"]
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_worker_and_commands_start_on_the_newest_schema(package, database, conn):
     before = catalog.read(conn)
     assert f"is at {NEWEST}: nothing to do" in old_pgq(package, database, "migrate")
@@ -92,7 +92,7 @@ def test_worker_and_commands_start_on_the_newest_schema(package, database, conn)
     assert [one["finding"] for one in findings] == ["jobs are dying"]
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_router_forwards_to_upgraded_shards(
     package, router_server, server, template, empty_database
 ):

@@ -135,7 +135,7 @@ def by_plain_file(dsn, _):
     psql(dsn, "--single-transaction", "-f", "-", text=plain_sql.upgrade().decode())
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("release", [PREVIOUS])
 @pytest.mark.parametrize(
     ("upgrade", "order"), [(by_alembic, "fifo"), (by_plain_file, "round_robin")]

@@ -21,7 +21,7 @@ WAITING_FOR_THE_SERVER = ("own_connections", "callers_pool", "export", "killed_c
         *[("after", scenario) for scenario in SCENARIOS],
         ("before", "own_connections"),
         *[
-            pytest.param("before", scenario, marks=pytest.mark.slow)
+            pytest.param("before", scenario, marks=pytest.mark.lab)
             for scenario in (*SCENARIOS, *WAITING_FOR_THE_SERVER[1:])
         ],
     ],

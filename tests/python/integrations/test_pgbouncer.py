@@ -52,7 +52,7 @@ def short_probe(monkeypatch):
     set_timings(monkeypatch, probe_timeout=0.2)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_client_suite_through_pgbouncer(server):
     files = [f"client/{path.name}" for path in HERE.rglob("test_client*.py")]
     command = [

@@ -181,7 +181,7 @@ def test_invalid_headers_have_no_context(value):
     assert tracing._span_context(tracing._extract_context(headers)) is None
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @settings(derandomize=True, deadline=None)
 @given(st.dictionaries(keys, texts | st.just(VALID) | non_strings))
 def test_arbitrary_headers_never_raise(headers):

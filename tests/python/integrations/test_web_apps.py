@@ -223,7 +223,7 @@ class TestFlask:
             module.db.engine.dispose()
         del sys.modules["shop"]
 
-    @pytest.mark.parametrize("processes", [None, pytest.param(1, marks=pytest.mark.slow)])
+    @pytest.mark.parametrize("processes", [None, pytest.param(1, marks=pytest.mark.lab)])
     def test_a_request_and_its_job(self, module, shop, processes):
         for total in (1, 2):
             assert module.app.test_client().post("/orders", json={"total": total}).json == {

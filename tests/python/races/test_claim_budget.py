@@ -45,7 +45,7 @@ def test_each_element_with_a_limit_gets_a_share(conn):
     assert locks < 700
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_idle_queues_with_limits_do_not_hide_the_last_queue(conn):
     names = [f"t.{number}" for number in range(510)]
     conn.execute(

@@ -1,4 +1,4 @@
-"""Injected changes still fit the schema, including those that only slow tests use."""
+"""Injected changes still fit the schema, including those that only the lab uses."""
 
 import re
 

@@ -18,7 +18,7 @@ REMOVE = "select pgq_sql._remove_drained_lanes(1, 100)"
 
 
 def slow(*values):
-    return pytest.param(*values, marks=pytest.mark.slow)
+    return pytest.param(*values, marks=pytest.mark.lab)
 
 
 @pytest.fixture(autouse=True)
@@ -71,7 +71,7 @@ def test_producer_of_many_lanes_holds_lanes_and_watermarks(conn, connect):
     assert scalar(conn, REMOVE) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_lanes_stay_while_an_old_snapshot_is_held(conn, connect):
     reader = connect(autocommit=False)
     reader.execute("set transaction isolation level repeatable read; select 1")
@@ -99,7 +99,7 @@ def test_parent_that_left_its_lane_before_it_was_flagged(conn):
     assert claim(conn) == [parent]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("priority", [5, 6])
 def test_blocking_dead_job_is_redriven_into_a_removed_lane(conn, priority):
     conn.execute("select pgq_sql.alter_queue('q', dead_group => 'block')")

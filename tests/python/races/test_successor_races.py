@@ -17,7 +17,7 @@ from saved"""
 CLAIM = "select job_id, token, payload from pgq_sql.claim('q', 'w')"
 
 
-@pytest.mark.parametrize("requests", [100, pytest.param(2000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("requests", [100, pytest.param(2000, marks=pytest.mark.lab)])
 @pytest.mark.parametrize("group_key", [None, "g"])
 def test_the_latest_payload_runs_last(conn, connect, group_key, requests):
     conn.execute(

@@ -109,7 +109,7 @@ def test_recovery_after_a_kill_before_each_commit(cluster):
     assert router.recover(cluster.dsn) == []
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_recovery_leaves_a_limit_on_the_shard_of_its_queue(cluster):
     limits = "select name, used, paused from pgq_sql.named_limits"
 
@@ -147,7 +147,7 @@ def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster):
     assert (state(cluster, 1)[:4], state(cluster, 2)) == (COMPLETE[:4], EMPTY)
 
 
-@pytest.mark.parametrize("stale", [1, pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("stale", [1, pytest.param(2, marks=pytest.mark.lab)])
 def test_recovery_keeps_jobs_that_reused_an_id_on_the_stale_shard(cluster, stale):
     cluster.place("q", 1, keep_done=DAY)
     debounce = {"dedup_key": "d", "dedup_mode": "debounce", "dedup_for": DAY}
@@ -197,7 +197,7 @@ def test_the_digest_of_a_job_does_not_change_when_it_dies(conn):
     assert sorted(MoveShard(conn, None).lock([1])) == before
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_doctor_advises_only_recovery_after_a_kill(cluster, router_server, server):
     dsn = cluster.dsn
     if router_server is server:
@@ -279,7 +279,7 @@ def test_move_lifts_the_timeouts_in_each_transaction(cluster):
     assert seen == {("0",)}
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_move_outlasts_the_timeouts(cluster, monkeypatch):
     fill(cluster)
     set_timeouts(cluster, "'2s'")

@@ -89,7 +89,7 @@ def test_dashboard_lists_the_newest_jobs_of_all_shards_first(web, client):
     assert all_pages(web, "/jobs?state=ready&after=0") == sorted(ids)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_commands_and_dashboard_manage_a_group(cluster, web, client):
     pgq(cluster.dsn, "groups", "set-limits", "q1", "k", "--rate-limit", "5")
     pgq(cluster.dsn, "groups", "set-limits", "q1", "k", "--group-limit", "unlimited")
@@ -398,7 +398,7 @@ def test_a_local_router_checks_its_clients_and_can_restart(router_server):
             psycopg.connect(local.dsn, password="wrong")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_demo_on_four_servers(router_server, monkeypatch):
     for name, value in {"PINGS": 1, "BATCH": 2, "BACKOFF": timedelta(0)}.items():
         monkeypatch.setattr(_work, name, value)

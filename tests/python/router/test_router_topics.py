@@ -58,7 +58,7 @@ def test_shards_follow_a_move(cluster, front):
             old.alter_queue("a", dead_letter_queue="b")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_missed_changes_are_reported_and_repaired(cluster, front):
     front.subscribe(pattern="t", queue="b")
     with cluster.down(2):
@@ -73,7 +73,7 @@ def test_missed_changes_are_reported_and_repaired(cluster, front):
     assert (outdated(front), publish_on(cluster.shards[0])) == ([], None)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_hint_repairs_the_subscriptions(cluster, front):
     with Client(cluster.shards[1]) as shard:
         shard.subscribe(pattern="*", queue="b")

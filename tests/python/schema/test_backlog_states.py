@@ -1,6 +1,6 @@
 """In no state does a call of a worker or producer do more work when the backlog is larger.
 
-Run the file with -s to see the figures, and with -m slow for realistic sizes.
+Run the file with -s to see the figures, and with -m lab for realistic sizes.
 """
 
 from contextlib import ExitStack, contextmanager
@@ -125,7 +125,7 @@ def work_of(conn, call):
     ("sizes", "changes"),
     [
         pytest.param((13_000, 26_000), LOWER_LIMITS, id="quick"),
-        pytest.param((110_000, 330_000), (), id="realistic", marks=pytest.mark.slow),
+        pytest.param((110_000, 330_000), (), id="realistic", marks=pytest.mark.lab),
     ],
 )
 @pytest.mark.parametrize("name", STATES)

@@ -268,7 +268,7 @@ def test_large_history_is_deleted_a_few_rows_at_a_time(db):
     assert sweep_until_finished(db, "sweep(32)", "select count(*) from done_job") == [20, 9, 1]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_limits_are_those_of_the_manual(db):
     db.execute("""
         select create_queue('r'), enqueue('r');

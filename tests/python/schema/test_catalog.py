@@ -121,6 +121,7 @@ def installed(server, template):
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
+@pytest.mark.core
 def test_rule_holds(rule, installed):
     found = rule(installed)
     assert not found, "\n".join([str(rule.__doc__), *found])

@@ -62,7 +62,7 @@ def admin(profiled):
         yield admin
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_coverage(profiled, admin):
     # The profiler counts by database, so the files share one. Each expects a new installation,
     # and its rollback does not restore the sequences.

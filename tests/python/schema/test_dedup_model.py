@@ -188,7 +188,7 @@ STEPS = st.lists(
 )
 
 
-@pytest.mark.parametrize("examples", [80, pytest.param(1000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("examples", [80, pytest.param(1000, marks=pytest.mark.lab)])
 def test_matches_the_model(conn, examples):
     conn.execute(CLOCK.encode())
     conn.execute("set test.at = '0'")

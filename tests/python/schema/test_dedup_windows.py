@@ -37,7 +37,7 @@ def held(admin, connect):
 
 
 @pytest.mark.alone
-@pytest.mark.slow
+@pytest.mark.lab
 def test_frequently_reused_key(held):
     held.execute(USE.encode())
 
@@ -47,7 +47,7 @@ def test_frequently_reused_key(held):
     assert scalar(held, THROTTLE.format("1 hour")) == "existing"
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.alone
 def test_detects_a_scan_from_the_oldest_entry(held):
     inject(held, replace_at("dedup key order", "order by d.key limit 1;"))
@@ -94,7 +94,7 @@ def test_limit_usage_skips_superseded_rows(held):
 
 
 @pytest.mark.alone
-@pytest.mark.slow
+@pytest.mark.lab
 def test_sweeps_resume_at_the_watermark(held):
     held.execute(
         "select count(pgq_sql.enqueue('q', dedup_key => n::text, dedup_for => '1 minute'))"

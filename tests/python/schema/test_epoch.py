@@ -39,7 +39,7 @@ def test_a_standby_that_missed_an_epoch_does_not_reuse_it(conn, connect, start, 
     assert epoch_of_next_claim(connect()) > missed
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_upgrade_starts_at_the_highest_stored_token(database, conn, connect):
     _install.migrate(database, to="0001", downgrade=True)
     for timeline in (3, 0):

@@ -25,7 +25,7 @@ STEPS = [
 
 
 @pytest.mark.parametrize(
-    "seed", [pytest.param(n, marks=() if n == 5 else pytest.mark.slow) for n in range(8)]
+    "seed", [pytest.param(n, marks=() if n == 5 else pytest.mark.lab) for n in range(8)]
 )
 @pytest.mark.parametrize(
     "setting", ["dead_group => 'block'", "group_limit => 2", "max_running => 2"]

@@ -24,7 +24,7 @@ def claim_and_count_locks(conn, function="claim"):
         return jobs, scalar(conn, GROUP_LOCKS)
 
 
-@pytest.mark.parametrize("groups", [40, pytest.param(400, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("groups", [40, pytest.param(400, marks=pytest.mark.lab)])
 @pytest.mark.parametrize(
     ("state", "function", "order"),
     [

@@ -206,7 +206,7 @@ def test_through_random_pauses_and_retries(db, seed):
 
 
 @pytest.mark.parametrize(
-    "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(6, 60))]
+    "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.lab) for seed in range(6, 60))]
 )
 @pytest.mark.sample(2)
 def test_changes_between_sequence_and_tenant_strand_no_job(db, seed):

@@ -144,7 +144,7 @@ def check_delay(cell, expected):
 def cells():
     for operation, row in OPERATIONS.items():
         for feature in FEATURES:
-            marks = [pytest.mark.slow] * row.slow
+            marks = [pytest.mark.lab] * row.in_lab
             yield pytest.param(row, FEATURES[feature], id=f"{operation}: {feature}", marks=marks)
 
 
@@ -179,7 +179,7 @@ def test_cell(request, shards, operation, feature):
         raise
 
 
-@pytest.mark.quick
+@pytest.mark.core
 def test_every_function_that_can_change_a_job_is_an_operation(conn):
     query = """
         select i.name from pgq_sql._interface() i join pg_proc p on p.proname = i.name
@@ -193,7 +193,7 @@ def test_every_function_that_can_change_a_job_is_an_operation(conn):
 
 
 @pytest.mark.parametrize(("function", "kind"), [("enqueue", "job"), ("create_queue", "queue")])
-@pytest.mark.quick
+@pytest.mark.core
 def test_every_argument_and_option_belongs_to_a_feature(conn, function, kind):
     query = f"""
         select unnest(p.proargnames[:p.pronargs] || pgq_sql._{kind}_option_names())

@@ -31,7 +31,7 @@ def db(conn):
     return conn
 
 
-@pytest.mark.parametrize("runs", [3, pytest.param(40, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("runs", [3, pytest.param(40, marks=pytest.mark.lab)])
 def test_the_limits_match_the_model(db, runs):
     counts = simulate(db, seed=1, runs=runs)
 
@@ -39,7 +39,7 @@ def test_the_limits_match_the_model(db, runs):
         assert counts[f"claims {case}"] > 0, case
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("fault", FAULTS)
 def test_an_injected_fault_is_detected(db, fault):
     inject(db, FAULTS[fault])

@@ -100,7 +100,7 @@ def test_the_default_limit_applies_to_each_queue(db):
     assert sweep(db, "sweep()") == {"expired": 100}
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_default_sweep_is_bounded(db):
     db.execute("""
         select create_queue('q' || g) from generate_series(1, 110) g;
@@ -179,7 +179,7 @@ def test_a_pass_that_left_work_is_repeated(db):
     assert scalar(db, "select count(lease_until) from job") == 0
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_next_call_continues_the_sample(db):
     db.execute("select create_queue('q' || g), enqueue('q' || g) from generate_series(1, 1100) g")
     sampled = []

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.alone
 CLAIM = "select count(*) from claim('q', 'w')"
 LOCKS = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
 VACUUM = "vacuum job, lane, mark"
-SIZES = [30, pytest.param(300, marks=pytest.mark.slow)]
+SIZES = [30, pytest.param(300, marks=pytest.mark.lab)]
 
 
 def set_clock(conn, seconds):
@@ -97,7 +97,7 @@ BACKLOGS = {
 
 
 @pytest.mark.parametrize(
-    "task", [t if t == "schedules" else pytest.param(t, marks=pytest.mark.slow) for t in BACKLOGS]
+    "task", [t if t == "schedules" else pytest.param(t, marks=pytest.mark.lab) for t in BACKLOGS]
 )
 def test_the_next_claim_continues_unfinished_work(db, task):
     setup, rest = BACKLOGS[task]

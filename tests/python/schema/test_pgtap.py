@@ -69,7 +69,7 @@ def template(server, template):
         yield name
 
 
-@pytest.mark.parametrize("path", pgtap.FILES, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", pgtap.FILES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_pgtap(path, server, database, record_property):
     record_property("assertions", pgtap.run(path, server.script_dsn(dbname_of(database))))
 
@@ -101,7 +101,7 @@ def test_fallback_defines_every_assertion_in_use(admin):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_every_file_passes_with_the_fallback(server, template):
     for path in pgtap.FILES:
         with server.database(template) as name, server.admin(name) as admin:

@@ -589,7 +589,7 @@ def test_scans_under_named_limits_are_bounded(admin, analysed):
     [
         ("loaded with statistics of an empty table", QUICK_LOAD),
         ("loaded and analysed", QUICK_LOAD),
-        *(pytest.param(case, LOAD, marks=pytest.mark.slow) for case in CASES),
+        *(pytest.param(case, LOAD, marks=pytest.mark.lab) for case in CASES),
     ],
 )
 @pytest.mark.sample(2)
@@ -700,7 +700,7 @@ def test_claims_skip_finished_jobs(admin, connect):
     assert sorted(pages)[1] < MAX_PAGES
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_detects_missing_planner_settings(admin):
     functions = {"claim", "ack_many", "heartbeat_many"}
     for function in ("_run_claim", "ack_many", "heartbeat_many"):
@@ -712,7 +712,7 @@ def test_detects_missing_planner_settings(admin):
     assert functions <= {fault.partition(":")[0] for fault in excessive_scans(calls(old))}
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_detects_an_ack_that_joins_its_arrays(admin):
     body = """
         delete from job j using unnest($1, $2) u (id, token)

@@ -103,7 +103,7 @@ def test_a_skipped_job_is_not_locked(client, connect):
         assert client.discard_dead([skipped], conn=second) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_search_is_bounded_and_warns_if_it_gives_up(client, conn, warnings):
     client.create_queue("parents")
     parent = client.enqueue("parents", on_dead="run").job_id

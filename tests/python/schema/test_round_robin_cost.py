@@ -14,7 +14,7 @@ FILL = """select count(*) from enqueue_many(
     group_keys => array_fill(%(key)s::text, array[%(n)s::int]))"""
 
 
-@pytest.mark.parametrize("size", [5000, pytest.param(100_000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("size", [5000, pytest.param(100_000, marks=pytest.mark.lab)])
 @pytest.mark.parametrize("parked", [False, True])
 def test_new_groups_behind_a_backlog(conn, client, size, parked):
     inject(conn, redefine("_maintain_for_claim", "return true;"))

@@ -150,7 +150,7 @@ def test_a_tree_stays_superseded_after_an_import(client, empty_database):
 
 
 @pytest.mark.parametrize("release", ["0005"])
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_tree_that_release_0005_has_superseded_stays_dead(old_database):
     tree = """select enqueue_tree('{"queue": "q", "on_dead": "cancel",
         "options": {"external_id": "e"}, "children": [{"on_dead": "cancel", "children": [{}]}]}')"""

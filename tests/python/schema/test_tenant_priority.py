@@ -12,7 +12,7 @@ from support.schema.injection import inject
 
 pytestmark = [
     pytest.mark.alone,
-    pytest.mark.parametrize("size", [12_000, pytest.param(100_000, marks=pytest.mark.slow)]),
+    pytest.mark.parametrize("size", [12_000, pytest.param(100_000, marks=pytest.mark.lab)]),
     pytest.mark.parametrize("order", ["fifo", "round_robin"]),
     pytest.mark.parametrize("priority", [0, 1], ids=["lowest lane", "with hints"]),
 ]

@@ -88,7 +88,7 @@ def test_the_command_line_and_the_dashboard_set_the_end(client, database):
     assert client.next_run_at("q") == LATER
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_downgrade_waits_for_the_pause_and_for_control(client, database, as_role):
     role = as_role("control").info.user
     client.pause_queue("q", until=LATER)

@@ -143,7 +143,7 @@ def test_resume_runs_a_parent_without_a_child_that_left_no_history(client, sql):
     assert run_all(client) == [3, 1]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_maintenance_restores_the_rest_of_a_large_tree(client, sql):
     client.enqueue("q")
     client.enqueue_many("q", [{}] * 1050, parent_id=1)

@@ -217,7 +217,7 @@ def test_only_a_grant_of_the_owner_allows_an_update(conn, as_role):
 
 
 @pytest.mark.parametrize("release", ["0005"])
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_migrations_with_a_view_of_the_application(old_database):
     with psycopg.connect(old_database, autocommit=True) as conn:
         conn.execute(SETUP)

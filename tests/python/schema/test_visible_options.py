@@ -173,7 +173,7 @@ def test_an_import_warns_of_a_missing_queue(client, empty_database, caplog):
     assert 'an imported job needs queue "refunds"' in caplog.text
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_death_before_release_0006_may_have_had_a_follow_up_job(client, database):
     client.dead_letter_job(enqueue(client))
     _install.migrate(database, to="0005", downgrade=True)

@@ -92,7 +92,7 @@ class TestFixtures:
         assert databases(server) == []
 
     @pytest.mark.usefixtures("run")
-    @pytest.mark.slow
+    @pytest.mark.lab
     def test_alembic_does_not_silence_warnings(self, pytester, server):
         pytester.makepyfile("""
             import logging, logging.config, pytest
@@ -259,7 +259,7 @@ class TestPytestPostgresql:
             f"--postgresql-dbname=pgq_{secrets.token_hex(6)}",
         ).assert_outcomes(passed=1)
 
-    @pytest.mark.quick  # CI runs only this target as an ordinary user
+    @pytest.mark.core  # CI runs only `make test` as an ordinary user
     def test_proc(self, pytester, run, pytestconfig):
         bindir = bindir_for(pytestconfig.stash[CHOICE])
         if os.geteuid() == 0 or bindir is None:

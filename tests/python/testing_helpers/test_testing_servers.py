@@ -129,7 +129,7 @@ def django_project(folder, dsn, tests):
 
 
 @pytest.mark.parametrize("project", [plain_project, django_project])
-@pytest.mark.slow
+@pytest.mark.lab
 def test_an_installation_waits_for_room(default_server, project, tmp_path):
     arguments = project(tmp_path, default_server, 1)
     trying = """select count(*) from pg_stat_activity
@@ -154,7 +154,7 @@ def test_a_role_with_a_connection_limit_keeps_its_connections_for_the_installati
         wait_until(lambda: scalar(admin, sessions, user) == 0, 60, message="the slot's release")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_migrations_of_a_django_project_hold_no_slot(default_server, tmp_path):
     arguments = django_project(tmp_path, default_server, 1)
     (tmp_path / "conftest.py").write_text(WITHOUT_SLOT)
@@ -163,7 +163,7 @@ def test_the_migrations_of_a_django_project_hold_no_slot(default_server, tmp_pat
     assert {one.name for one in tmp_path.glob("free-*")} == {"free-before", "free-after"}
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("project", [plain_project, django_project])
 def test_twelve_processes_share_a_server(default_server, project, tmp_path):
     arguments = project(tmp_path, default_server, 12)

@@ -93,7 +93,7 @@ def test_slow_commits_are_published_with_their_control(tmp_path):
     assert re.findall(r"Commits of (\d+) ms", text) == ["10"]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("setup", commits.SETUPS, ids=lambda setup: setup.name)
 def test_setup_is_measured_with_slow_commits(bench_server, setup):
     expected = {"pgq_sql", commits.CONTROL}
@@ -104,7 +104,7 @@ def test_setup_is_measured_with_slow_commits(bench_server, setup):
     assert all(measured.values())
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_lost_or_repeated_receipt_fails_the_run(bench_server):
     rows = "insert into orders (receipts, attempt) values (1, 1), (0, null), (2, 1), (1, 2)"
     with (
@@ -125,7 +125,7 @@ def test_upgrade_is_published_with_the_faults_of_every_round(tmp_path):
     assert "| 0007 | 1.00 to 4.00 | 20.0 to 20.0 | 100 to 900 | 1,500 | 3 |" in text
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_upgrade_is_measured(bench_server):
     figures = upgrades.SCENARIOS[0].measure(bench_server, QUICK_SCALE)
     assert figures[migration.CALL_COUNT] > 0
@@ -189,7 +189,7 @@ def test_instructions_are_not_counted_if_a_constant_is_missing(monkeypatch):
         instructions.widened_schema(instructions.TREE)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_results_differ_only_if_the_schemas_do():
     script = compare_results.repeatable_schema(compare_results.TREE)
     changed = script + "alter table pgq_sql.job alter id restart with 100;"
@@ -205,7 +205,7 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
     assert "skipping graphile-worker and pg-boss" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize(
     "scenario",
     [each for each in SCENARIOS if each not in commits.SCENARIOS + upgrades.SCENARIOS],
@@ -221,7 +221,7 @@ def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
     assert set(measured) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize("load", [contenders.claim(10), contenders.settle_and_claim()])
 def test_slices_count_the_finished_jobs(bench_server, load):
     schema = contenders.our_schema(", keep_done => '1 day'")
@@ -235,7 +235,7 @@ def test_slices_count_the_finished_jobs(bench_server, load):
     assert counted == pytest.approx(after - before, abs=3 * load.clients * load.jobs)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_empty_claim_fails_the_run(bench_server):
     load = replace(contenders.claim(10), fill=None)
     with (
@@ -246,7 +246,7 @@ def test_empty_claim_fails_the_run(bench_server):
         running.finish()
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_failed_worker_fails_the_run(bench_server):
     with (
         Library("Worker").start(bench_server, "drain", "not a number") as worker,
@@ -255,7 +255,7 @@ def test_failed_worker_fails_the_run(bench_server):
         worker.next_time()
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
     monkeypatch.setattr(task_queues, "TIMEOUT", 0)
     with ExitStack() as stack:
@@ -264,7 +264,7 @@ def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
             queue.wait_until_finished(1)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_lost_or_repeated_work_fails_the_run(bench_server, monkeypatch):
     monkeypatch.setattr(commands, "TIMEOUT", 0)
     with ExitStack() as stack:

@@ -73,7 +73,7 @@ def test_a_wrong_tag_and_an_open_release_are_refused(unfrozen, capsys):
     assert not (unfrozen / "dist").exists()
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_a_frozen_release_gets_its_urls_only_in_the_clone(unfrozen, tmp_path):
     build_sql.freeze(unfrozen)
     commit(unfrozen)

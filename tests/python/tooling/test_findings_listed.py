@@ -2,8 +2,12 @@
 
 import re
 
+import pytest
+
 from support.guards import assert_lists
 from support.postgres.servers import ROOT
+
+pytestmark = pytest.mark.core
 
 # A finding follows its severity. Either can be a CASE expression.
 SEVERITY = r"""['"](?:error|warning|info)['"](?: end)?,\s+"""

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.parametrize(
     "folder",
     [
         OLDEST,
-        *(pytest.param(one, marks=pytest.mark.before_release) for one in INTERMEDIATE),
+        *(pytest.param(one, marks=pytest.mark.lab) for one in INTERMEDIATE),
         LATEST,
     ],
     ids=lambda one: one.name,

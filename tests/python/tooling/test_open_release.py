@@ -60,7 +60,7 @@ def run(root, *arguments):
     return open_release.main(["--root", str(root), *arguments])
 
 
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_the_opened_release_can_be_built_and_frozen(root):
     assert run(root) == 0
 

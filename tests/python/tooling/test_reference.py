@@ -38,10 +38,12 @@ Example:
 """
 
 
+@pytest.mark.core
 def test_reference_is_fresh(conn):
     assert build_reference.stored() == build_reference.render(conn), "run make reference"
 
 
+@pytest.mark.core
 def test_python_description_is_fresh(conn):
     assert build_sql_interface.MODULE.read_text() == build_sql_interface.render(conn), (
         "run make sql"

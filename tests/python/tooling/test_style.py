@@ -21,6 +21,8 @@ from support.schema.schema_lint import INLINED, SCHEMA, statements, tokens
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+pytestmark = pytest.mark.core
+
 SQL = ROOT / "sql"
 FUNCTIONS = sorted((SQL / "functions").rglob("*.sql"))
 TABLES = sorted((SQL / "tables").glob("*.sql"))

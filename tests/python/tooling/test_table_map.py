@@ -28,6 +28,7 @@ def root(tmp_path):
     return tmp_path
 
 
+@pytest.mark.core
 def test_the_page_is_fresh():
     assert PAGE.read_text() == render(ROOT), "run make reference"
 

@@ -374,7 +374,7 @@ def is_accepted(annotation, value):
     return True
 
 
-@pytest.mark.parametrize("examples", [40, pytest.param(3000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("examples", [40, pytest.param(3000, marks=pytest.mark.lab)])
 def test_whatever_enqueue_accepts_arrives_unchanged(client, examples):
     @settings(
         max_examples=examples,

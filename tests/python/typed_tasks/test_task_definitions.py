@@ -144,7 +144,6 @@ def test_a_partial_binds_a_resource_by_keyword(client, annotation):
 
 
 @pytest.mark.parametrize("marker", ["Depends", "Security"])
-@pytest.mark.full  # `make test` does not install FastAPI
 def test_a_fastapi_dependency_is_rejected(marker):
     default, tasks = getattr(pytest.importorskip("fastapi"), marker)(Mailer), Tasks(Client())
 

@@ -398,7 +398,7 @@ def work_at(conn, tasks, minutes):
     return tasks.worker().run(until_idle=True)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_hour_starts_at_the_first_postponement_and_after_a_redrive(client, conn, caplog):
     old, _, mail = releases(client)
     job = mail.using(max_attempts=25).enqueue("ada", lang="de")

@@ -23,6 +23,8 @@ from pgq_sql.tasks import JobOptions, Tasks, async_current_job, current_job
 from pgq_sql.testing import assert_enqueued, assert_not_enqueued, async_drain, drain, enqueued
 from support.postgres.servers import wait_until
 
+pytestmark = pytest.mark.core
+
 MINUTE = timedelta(minutes=1)
 
 
@@ -329,7 +331,7 @@ async def awaiting(): assert pgq_sql.tasks.async_current_job().attempt == 1
 """
 
 
-@pytest.mark.parametrize("kind", ["Client", pytest.param("AsyncClient", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("kind", ["Client", pytest.param("AsyncClient", marks=pytest.mark.lab)])
 def test_the_command_runs_tasks_in_child_processes(client, database, tmp_path, kind):
     (tmp_path / "app.py").write_text(APP.format(kind=kind))
     for name in ("blocking", "awaiting", "slow"):

@@ -188,7 +188,7 @@ def test_a_search_that_runs_out_of_time_can_be_continued(database, conn, monkeyp
         assert list_all(timeout=1000) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.usefixtures("client")
 def test_a_search_pauses_at_the_default_timeout(database, conn):
     add_dead(conn, 3, "MailboxFull")

@@ -47,7 +47,7 @@ def test_missing_extra(monkeypatch):
     assert "pip install 'pgq_sql[web]'" in pgq(UNREACHABLE, "web", "--port=0", fails=True).err
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_options_and_token(client, database):
     job_id = client.enqueue("q", "confidential").job_id
     options = ("--port=0", "--read-only", "--hide-payloads", "--json")
@@ -58,7 +58,7 @@ def test_options_and_token(client, database):
         assert get(http.base_url.join(f"/jobs/{job_id}")).status_code == 403
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @pytest.mark.parametrize(("proxy", "is_secure"), [("127.0.0.1", True), ("127.0.0.2", False)])
 def test_the_cookie_is_secure_behind_a_trusted_proxy(client, database, proxy, is_secure):
     env = {"PGQ_DSN": database, "PGQ_WEB_PASSWORD": "secret", "FORWARDED_ALLOW_IPS": proxy}
@@ -82,7 +82,7 @@ def test_the_cookie_is_secure_behind_a_trusted_proxy(client, database, proxy, is
     assert client.resume_queue("q")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_starts_with_a_password_during_an_outage():
     with running(*PGQ, "web", "--port=0", PGQ_DSN=UNREACHABLE, PGQ_WEB_PASSWORD="secret") as url:
         assert get(url).status_code == 401
@@ -113,7 +113,7 @@ def test_stops_after_a_signal_during_its_start(number):
     assert result.stdout.startswith("The dashboard is at")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_demo_has_traffic_and_drops_its_queues(conn, database):
     done = "select count(distinct queue) from pgq_sql.done_jobs"
     named = "select count(distinct queue), bool_and(headers ? 'task') from pgq_sql.all_jobs"

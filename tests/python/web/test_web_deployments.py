@@ -81,7 +81,7 @@ def test_mounted_in_fastapi(serve, publish, browser, client, database):
         redrive_and_watch(browser, publish(serve(app)) + "/ops/queues", client)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_mounted_in_django(publish, browser, client, database, tmp_path):
     project = Project(tmp_path, database)
     project.write("settings.py", SETTINGS)
@@ -91,7 +91,7 @@ def test_mounted_in_django(publish, browser, client, database, tmp_path):
         redrive_and_watch(browser, publish(url) + "/ops/jobs", client)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_the_command_behind_https(browser, client, database, tmp_path):
     with (
         running(*PGQ_WEB, PGQ_DSN=database, PGQ_WEB_PASSWORD="secret") as url,
@@ -100,7 +100,7 @@ def test_the_command_behind_https(browser, client, database, tmp_path):
         redrive_and_watch(browser, public, client)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_on_a_router(serve, browser, cluster):
     cluster.place("q", 1)
     with Client(cluster.shards[1]) as shard:

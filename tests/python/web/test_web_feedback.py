@@ -25,7 +25,7 @@ def fail(client, errors):
         client.retry(job.job_id, job.token, error=job.payload, delay=DAY)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_request_ids_make_one_row_whose_jobs_can_be_watched(page, url, client):
     client.alter_queue("q", keep_done=DAY)
     choices = random.Random(1).choices

@@ -86,7 +86,7 @@ def test_exact_figures(page, url, conn, database):
 
 
 @pytest.mark.usefixtures("outage")
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
     client.create_queue("large")
     add(conn, "large", 180_000, "first")

@@ -36,7 +36,7 @@ def test_the_total_of_a_paused_search_includes_the_other_tabs(page, url, monkeyp
     assert "~0" not in page.inner_text("nav.states")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_page_with_selected_text_is_not_live(page, url, client):
     page.goto(f"{url}/queue?name=q")
     live, ready = page.locator("#live"), page.locator(".tiles .ready strong")

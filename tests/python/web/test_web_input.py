@@ -171,7 +171,7 @@ def test_a_queue_distinguishes_keys_that_differ_in_white_space(web, client):
     assert '>"tenant8 "</a>' in html.unescape(web.get("/queue?name=q").text)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_group_can_be_paused_although_its_count_times_out(client, database):
     with (
         TestClient(create_app(database, auth=lambda _: True, statement_timeout=2)) as web,

@@ -39,7 +39,7 @@ def test_prefix_password_and_token_in_a_browser(serve, browser, client, database
             assert client.resume_queue("q")
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_form_is_corrected_under_a_prefix_of_fastapi(serve, page, client, database):
     with closing(create_app(database, auth=lambda _: True)) as dashboard:
         app = FastAPI()
@@ -78,7 +78,7 @@ def test_fastapi_middleware_applies_but_its_error_pages_do_not(database):
             assert '"/jobs/static/app.css' in response.text
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_fastapi_example_in_two_processes(client, database, tmp_path):
     (tmp_path / "main.py").write_text(FASTAPI)
     options = {"cwd": tmp_path, "PGQ_DSN": database, "PGQ_WEB_PASSWORD": "secret"}

@@ -13,7 +13,7 @@ from support.commands.cli import pgq
 
 
 @pytest.mark.parametrize("release", ["0002"])
-@pytest.mark.before_release
+@pytest.mark.lab
 def test_only_a_claim_after_the_upgrade_has_a_start(old_database):
     def shown(job_id):
         with TestClient(create_app(old_database, auth=lambda _: True)) as web:

@@ -16,6 +16,8 @@ from pgq_sql import (
 )
 from support.worker.workers import WAIT_TIMEOUT
 
+pytestmark = pytest.mark.core
+
 
 def work(database, handler, payloads, **options):
     """Enqueue the payloads and run a worker until it is idle."""

@@ -197,7 +197,7 @@ class TestThreads:
         with no_leaks(), pytest.raises(KeyboardInterrupt):
             in_threads(queue, lambda _: None)
 
-    @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
+    @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.lab)])
     def test_repeated_runs(self, queue, runs):
         # The threads of earlier tests may end meanwhile.
         earlier, seen = set(threading.enumerate()), set()
@@ -207,7 +207,7 @@ class TestThreads:
             seen.add((len(files()), len(set(threading.enumerate()) - earlier)))
         assert len(seen) == 1, seen
 
-    @pytest.mark.parametrize("count", [3, pytest.param(20, marks=pytest.mark.slow)])
+    @pytest.mark.parametrize("count", [3, pytest.param(20, marks=pytest.mark.lab)])
     def test_concurrent_workers(self, queue, count):
         with no_leaks(), ThreadPoolExecutor(count) as pool, Client(queue) as client:
             workers = [Worker(client, {"q": lambda _: None}, concurrency=1) for _ in range(count)]
@@ -294,7 +294,7 @@ class TestCoroutines:
         with no_leaks():
             in_loop(proxy.dsn, handle, act, drain_timeout=timedelta(seconds=0.2))
 
-    @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
+    @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.lab)])
     def test_repeated_runs(self, queue, runs):
         async def handle(job):
             await asyncio.sleep(0)

@@ -139,7 +139,7 @@ def test_stops_during_probe(client, elsewhere, monkeypatch):
     assert "pgq-listener" not in {thread.name for thread in threading.enumerate()}
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_standby_rejects_listen(request, caplog):
     bindir = bindir_for(request.config.stash[CHOICE])
     if bindir is None:

@@ -84,7 +84,7 @@ class TestCut:
         assert set(work.runs.values()) == {1}
 
     @async_in_lab
-    @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
+    @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.lab)])
     @pytest.mark.parametrize("executed", [True, False])
     def test_a_claim_in_flight(self, client, conn, proxy, kind, then, executed):
         """If the response to a claim is lost, its jobs run after their leases expire."""
@@ -101,7 +101,7 @@ class TestCut:
         assert attempts == ({1: 6, 2: 4} if executed else {1: 10})
 
     @async_in_lab
-    @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
+    @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.lab)])
     @pytest.mark.parametrize("executed", [True, False])
     def test_an_ack_in_flight(self, client, conn, proxy, kind, then, executed):
         """The ack is resent and counted once, whether or not the first was committed."""
@@ -178,7 +178,7 @@ def outage_logs(caplog):
     return len(started), len(ended)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @both
 def test_high_latency(client, conn, proxy, kind):
     proxy.delays = 0.2, 0.2
@@ -192,7 +192,7 @@ def test_high_latency(client, conn, proxy, kind):
     all_done(conn)
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 @both
 @pytest.mark.parametrize("seed", [1, 2])
 def test_random_faults(client, conn, proxy, kind, seed):
@@ -235,7 +235,7 @@ def test_random_faults(client, conn, proxy, kind, seed):
     assert set(effects(conn).values()) == {1}
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_resent_enqueue_with_dedup_key_runs_once(database, proxy):
     """A short version of `make lab ARGS=network`."""
     run = Retrying(database, proxy, seed=1)
@@ -245,7 +245,7 @@ def test_resent_enqueue_with_dedup_key_runs_once(database, proxy):
     assert run.repeated > 3
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_resent_enqueue_without_dedup_key_can_run_twice(database, proxy):
     """Shows that the previous test can detect duplicates."""
     assert Retrying(database, proxy, seed=1, keyed=False).run(3)["done twice"]

@@ -211,10 +211,10 @@ class TestTransaction:
     @pytest.mark.parametrize(
         ("text", "executed"),
         [
-            pytest.param("require_lease", False, marks=pytest.mark.slow),
+            pytest.param("require_lease", False, marks=pytest.mark.lab),
             ("insert into effects", False),
-            pytest.param(".ack(", True, marks=pytest.mark.slow),
-            pytest.param("COMMIT; RESET", False, marks=pytest.mark.slow),
+            pytest.param(".ack(", True, marks=pytest.mark.lab),
+            pytest.param("COMMIT; RESET", False, marks=pytest.mark.lab),
             ("COMMIT; RESET", True),
         ],
     )
@@ -236,8 +236,8 @@ class TestTransaction:
     @pytest.mark.parametrize(
         "text",
         [
-            pytest.param("require_lease", marks=pytest.mark.slow),
-            pytest.param(".ack(", marks=pytest.mark.slow),
+            pytest.param("require_lease", marks=pytest.mark.lab),
+            pytest.param(".ack(", marks=pytest.mark.lab),
             "COMMIT; RESET",
         ],
     )

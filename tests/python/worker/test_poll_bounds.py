@@ -13,7 +13,7 @@ ROUND_TRIPS = 0.01
 
 @pytest.fixture(
     autouse=True,
-    params=[0, *(pytest.param(n, marks=pytest.mark.before_release) for n in range(1, 5))],
+    params=[0, *(pytest.param(n, marks=pytest.mark.lab) for n in range(1, 5))],
 )
 def seed(request):
     state = random.getstate()

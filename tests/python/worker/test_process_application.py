@@ -118,7 +118,7 @@ def test_a_child_above_the_memory_limit_is_replaced(client, conn, caplog):
     assert f"replacing child process {first}: it uses" in caplog.text
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_memory_limit_below_the_size_of_a_new_child(client, conn, caplog):
     run_with_limit(client, ["pid", "pid"], 1)
     assert len(set(results(conn))) == 2

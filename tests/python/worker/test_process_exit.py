@@ -204,7 +204,7 @@ def test_an_error_limits_the_wait(client, start, tmp_path, code, arguments, stat
     assert re.search("threads still running: .*metrics", (tmp_path / "log").read_text())
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_a_child_runs_its_exit_handlers_despite_threads(client, start, tmp_path):
     client.enqueue_many("q", ["threads", "task"])
     with start(*PGQ, "app:HANDLERS", "--processes=1", "--until-idle") as process:
@@ -212,7 +212,7 @@ def test_a_child_runs_its_exit_handlers_despite_threads(client, start, tmp_path)
     assert len(list(tmp_path.glob("exited-*"))) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_an_exit_handler_that_does_not_return_is_interrupted(client, conn, start, tmp_path):
     (tmp_path / "app.py").write_text(APP + "atexit.register(time.sleep, 600)")
     client.enqueue("q", "to_thread")

@@ -25,7 +25,6 @@ from support.worker.workers import (
 )
 
 QUEUE_OPTIONS = {"max_attempts": 1, "retry_delay": 0 * SECOND, "keep_done": 600 * SECOND}
-slow = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)
@@ -77,11 +76,11 @@ def serving(client, handler, **options):
     [
         app.with_psycopg,
         app.coroutine,
-        pytest.param(app.with_sqlalchemy, marks=slow),
-        pytest.param(app.with_django, marks=slow),
-        pytest.param(app.in_transaction, marks=slow),
-        pytest.param(app.swallowing, marks=slow),
-        pytest.param(app.blocking_coroutine, marks=slow),
+        pytest.param(app.with_sqlalchemy, marks=pytest.mark.lab),
+        pytest.param(app.with_django, marks=pytest.mark.lab),
+        pytest.param(app.in_transaction, marks=pytest.mark.lab),
+        pytest.param(app.swallowing, marks=pytest.mark.lab),
+        pytest.param(app.blocking_coroutine, marks=pytest.mark.lab),
     ],
 )
 def test_the_end_of_a_drain_cancels_the_statement(client, conn, caplog, monkeypatch, handler):
@@ -104,7 +103,7 @@ def test_a_timeout_interrupts_a_batch(client, conn):
     assert all(error.endswith("the handler timed out after 2 s") for (error,) in errors)
 
 
-@pytest.mark.parametrize("end", ["cancel", pytest.param("steal", marks=slow)])
+@pytest.mark.parametrize("end", ["cancel", pytest.param("steal", marks=pytest.mark.lab)])
 def test_a_lost_job_is_interrupted_and_its_child_is_replaced(client, conn, end):
     job_id = client.enqueue("q", max_attempts=2).job_id
     with (
@@ -118,14 +117,14 @@ def test_a_lost_job_is_interrupted_and_its_child_is_replaced(client, conn, end):
     assert conn.execute("select count(distinct pid) from events").fetchone() == (2,)
 
 
-@slow
+@pytest.mark.lab
 def test_max_run_time_cancels_the_statement(client, conn):
     client.enqueue("q", max_run_time=2 * SECOND)
     with never_charged(conn), serving(client, app.with_psycopg):
         wait_until(lambda: events(conn) == ["start", "finally"], WAIT_TIMEOUT)
 
 
-@slow
+@pytest.mark.lab
 def test_a_coroutine_is_cancelled(client, conn):
     client.enqueue("q")
     with serving(client, Consumer(app.cancelled, timeout=2 * SECOND)) as worker:
@@ -142,7 +141,7 @@ def test_the_retry_waits_for_the_exit_of_the_child(client, conn, monkeypatch):
     assert events(conn) == ["start", "exit", "start"]
 
 
-@slow
+@pytest.mark.lab
 @pytest.mark.parametrize("handler", [app.never_ending, app.in_c_code])
 def test_a_child_that_does_not_end_is_killed_before_the_retry(client, conn, caplog, handler):
     client.enqueue("q", max_attempts=2)
@@ -155,7 +154,7 @@ def test_a_child_that_does_not_end_is_killed_before_the_retry(client, conn, capl
     assert messages(caplog.records, logging.ERROR) == []
 
 
-@slow
+@pytest.mark.lab
 def test_a_drain_releases_the_job_of_a_killed_child_within_five_seconds(client, conn):
     client.enqueue("q")
     with serving(client, app.never_ending, drain_timeout=0 * SECOND):
@@ -165,7 +164,7 @@ def test_a_drain_releases_the_job_of_a_killed_child_within_five_seconds(client, 
     assert states(conn) == [("ready", 0)]
 
 
-@slow
+@pytest.mark.lab
 def test_an_interruption_keeps_the_handlers_own_ack(client, conn):
     client.enqueue("q")
     consumer = Consumer(app.after_ack, timeout=2 * SECOND)
@@ -174,7 +173,7 @@ def test_an_interruption_keeps_the_handlers_own_ack(client, conn):
     assert (report.acked, report.dead, report.lost) == (1, 0, 0)
 
 
-@slow
+@pytest.mark.lab
 def test_an_interruption_leaves_the_channels_intact(client, caplog, monkeypatch):
     set_timings(monkeypatch, child_grace=WAIT_TIMEOUT)
     client.enqueue_many("q", range(5))
@@ -218,7 +217,7 @@ def charge():
 """
 
 
-@slow
+@pytest.mark.lab
 @pytest.mark.parametrize(
     ("registry", "task"), [("tasks", "coroutine"), ("tasks", "celery"), ("async_tasks", "sync")]
 )
@@ -260,7 +259,7 @@ async def coroutine() -> None:
 """
 
 
-@slow
+@pytest.mark.lab
 def test_a_sync_task_of_an_async_worker_can_use_event_loops(client, conn, tmp_path):
     (tmp_path / "shop.py").write_text(SYNC_TASK)
     jobs = [client.enqueue("q", {}, headers={"task": task}) for task in ["sync", "coroutine"] * 2]

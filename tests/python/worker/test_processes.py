@@ -39,7 +39,6 @@ from support.worker.workers import (
 )
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
-slow = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)
@@ -119,8 +118,8 @@ def test_a_large_call_reaches_a_child_that_is_sending_a_large_log_record(client,
     ("payload", "ending"),
     [
         ("segfault", "was killed by SIGSEGV"),
-        pytest.param("sigkill", "was killed by SIGKILL", marks=slow),
-        pytest.param("exit_3", "exited with status 3", marks=slow),
+        pytest.param("sigkill", "was killed by SIGKILL", marks=pytest.mark.lab),
+        pytest.param("exit_3", "exited with status 3", marks=pytest.mark.lab),
     ],
 )
 def test_a_crash_fails_only_its_job(client, conn, payload, ending):
@@ -129,7 +128,7 @@ def test_a_crash_fails_only_its_job(client, conn, payload, ending):
     assert errors == [f"ChildProcessError: the handler's process {ending}"]
 
 
-@slow
+@pytest.mark.lab
 def test_the_deaths_of_children_reach_the_crash_limit(client, conn, caplog):
     client.alter_queue("q", max_attempts=42, retry_delay=0 * SECOND)
     assert run(client, ["exit_3"]).dead == 1
@@ -141,7 +140,7 @@ def test_the_deaths_of_children_reach_the_crash_limit(client, conn, caplog):
     assert "dead-lettered: ChildProcessError" in messages(caplog.records, logging.ERROR)[0]
 
 
-@slow
+@pytest.mark.lab
 @pytest.mark.parametrize(
     ("consumer", "payloads"),
     [
@@ -156,7 +155,7 @@ def test_a_timeout_or_the_death_of_a_batch_is_no_crash(client, conn, consumer, p
     assert column(conn, "attempt", "dead_jobs") == [5] * len(payloads)
 
 
-@slow
+@pytest.mark.lab
 def test_a_timeout_ends_the_child_its_processes_and_its_statement(client, conn, caplog):
     handlers = {"q": Consumer(app.dispatch, timeout=SECOND)}
     assert run(client, ["hang", "hang_in_statement", "pid"], handlers).acked == 1
@@ -166,7 +165,7 @@ def test_a_timeout_ends_the_child_its_processes_and_its_statement(client, conn, 
     wait_for_exit(effects(conn))
 
 
-@slow
+@pytest.mark.lab
 def test_the_death_of_an_idle_child_uses_no_attempt(client, conn):
     worker = Worker(client, app.HANDLERS, processes=1)
     with running(worker):
@@ -181,27 +180,27 @@ def test_the_death_of_an_idle_child_uses_no_attempt(client, conn):
     assert column(conn, "attempt") == [1, 1]
 
 
-@slow
+@pytest.mark.lab
 def test_children_are_recycled(client, conn):
     run(client, ["pid"] * 3, {"q": traced(timed(app.dispatch))}, max_jobs_per_process=2)
     first, second, third = column(conn, "result")
     assert first == second != third
 
 
-@slow
+@pytest.mark.lab
 def test_a_handler_can_hold_the_gil(client, caplog):
     client.alter_queue("q", visibility_timeout=2 * SECOND)
     assert run(client, ["hold_gil"]) == Report(claimed=1, acked=1)
     assert messages(caplog.records, logging.WARNING) == []
 
 
-@slow
+@pytest.mark.lab
 def test_a_handler_can_use_multiprocessing(client, conn):
     run(client, ["pools"])
     assert column(conn, "result") == [[1, 1, 1]]
 
 
-@slow
+@pytest.mark.lab
 def test_a_batch_with_a_custom_codec_and_a_lost_job(client, conn):
     client.alter_queue("q", visibility_timeout=2 * SECOND)
     client.enqueue_many("q", [1, {"a": 1}, 3, "unreadable"])
@@ -243,7 +242,10 @@ def test_invalid_options(client, options, message):
 
 @pytest.mark.parametrize(
     ("load", "reason"),
-    [((int, ("x",)), "ValueError"), pytest.param((os._exit, (3,)), "it exited", marks=slow)],
+    [
+        ((int, ("x",)), "ValueError"),
+        pytest.param((os._exit, (3,)), "it exited", marks=pytest.mark.lab),
+    ],
 )
 def test_a_child_that_cannot_start_stops_the_worker(client, conn, load, reason):
     class Handler:
@@ -302,20 +304,20 @@ def output(tmp_path, script):
         return process.communicate(timeout=WAIT_TIMEOUT)[0]
 
 
-@slow
+@pytest.mark.lab
 @pytest.mark.parametrize("name", SCRIPTS)
 def test_a_script(client, tmp_path, name):
     client.enqueue("q", 1)
     assert output(tmp_path, SCRIPTS[name]) == f"{Report(claimed=1, acked=1)}\n"
 
 
-@slow
+@pytest.mark.lab
 def test_a_script_that_runs_its_worker_on_import_is_rejected(tmp_path):
     text = output(tmp_path, "Worker(Client(DSN), {'q': transaction}, processes=1).run()")
     assert "a child process cannot start" in text
 
 
-@slow
+@pytest.mark.lab
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_to_every_process_drains(client, conn, number):
     client.enqueue("q", "wait_for_lock")

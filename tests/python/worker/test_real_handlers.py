@@ -50,7 +50,7 @@ def test_a_process_pool_neither_blocks_nor_stops_the_worker(client, run_worker):
     assert [client.get_job(job_id).result for job_id in ids] == 3 * [[1, 2]]
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_only_the_job_that_kills_the_worker_dies(client, conn, run_worker):
     client.alter_queue("q", visibility_timeout=timedelta(seconds=2))
     client.enqueue_many("q", ["kill", *range(20)])

@@ -60,7 +60,7 @@ def test_final_report_has_all_outcomes(client, database, run):
     assert timedelta(0) < point.avg_wait <= point.max_wait
 
 
-@pytest.mark.slow
+@pytest.mark.lab
 def test_child_processes_are_reported_by_the_parent(client):
     client.enqueue("q")
     Worker(client, {"q": repr}, processes=1).run(until_idle=True)

@@ -436,7 +436,6 @@ class TestWaits:
         assert (report.retried, report.released) == (1, 0)
         assert scalar(conn, "select count(*) from pgq_sql.job_step") == 0
 
-    @pytest.mark.full
     def test_clean_up_outlasts_the_lease_and_the_next_run(self, client, database, caplog):
         job_id = client.enqueue("q", visibility_timeout=SECOND).job_id
         events = []
@@ -477,7 +476,6 @@ class TestWaits:
         assert messages(caplog.records, logging.WARNING) == []
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("executed", [True, False])
 @pytest.mark.parametrize("text", ["get_steps", "save_step", "COMMIT", "wait_for"])
 def test_a_lost_connection(client, conn, proxy, job_id, text, executed):

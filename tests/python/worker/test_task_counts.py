@@ -48,7 +48,7 @@ def test_typed_tasks(client, database):
     assert line.split()[:8] == ["q", "divide", "0", "0", "0", "1", "2", "2"]
 
 
-@pytest.mark.parametrize("processes", [None, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("processes", [None, pytest.param(1, marks=pytest.mark.lab)])
 def test_names_from_any_producer(client, processes):
     enqueue(client, "a", "a", "é\x1b", 7, ["a"], "x" * 201)
     client.enqueue("q")

@@ -21,6 +21,8 @@ from support.worker.workers import (
     states,
 )
 
+pytestmark = pytest.mark.core
+
 
 class TestRun:
     def test_runs_every_job_once(self, client):

@@ -29,15 +29,15 @@ RETIRED = [key.name for key in _releases.retired(NEWEST) if key.kind == "functio
 """The functions that the newest release has only for running calls of the previous one."""
 
 
-def oldest_and_previous_in_ci(releases=OLDER):
+def oldest_and_previous_in_ci(releases=OLDER, *, previous=()):
     """Return test parameters for releases. Those between the first and the previous one leave CI.
 
     An upgrade from the first runs the statements of all later ones, so CI repeats only that case on
-    a second server.
+    a second server. `previous` has further marks for the case of the previous release.
     """
     cases = [releases[0]]
     for release in releases[1:]:
-        marks = [pytest.mark.before_release] if release < PREVIOUS else []
+        marks = [pytest.mark.lab] if release < PREVIOUS else previous
         cases.append(pytest.param(release, marks=[*marks, pytest.mark.one_version]))
     return cases
 
@@ -45,7 +45,7 @@ def oldest_and_previous_in_ci(releases=OLDER):
 def previous_in_ci(releases=OLDER, *, also=None):
     """Return test parameters for releases. Of those before the previous one, CI has only `also`."""
     return [
-        pytest.param(one, marks=pytest.mark.slow if one < PREVIOUS and one != also else ())
+        pytest.param(one, marks=pytest.mark.lab if one < PREVIOUS and one != also else ())
         for one in releases
     ]
 

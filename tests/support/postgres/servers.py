@@ -27,6 +27,7 @@ from pgq_sql._local_server._launcher import (
     installations,
 )
 from pgq_sql._schema import _install
+from support.postgres.session_pool import IDLE
 
 ROOT = Path(__file__).resolve().parents[3]
 SINGLE_FILE = ROOT / "sql" / "pgq_sql.sql"
@@ -178,8 +179,9 @@ class Server:
         """Return (pid, application_name, state, query) for each client of a database."""
         return self.execute(
             "select pid, application_name, state, query from pg_stat_activity"
-            " where datname = %s and backend_type = 'client backend' order by pid",
-            [dbname],
+            " where datname = %s and backend_type = 'client backend' and application_name <> %s"
+            " order by pid",
+            [dbname, IDLE],
         )
 
 

@@ -36,7 +36,7 @@ SETTLE = (", job_ids =>", "), pg_catalog.set_config('lock_timeout'")
 
 both = pytest.mark.parametrize("kind", ["sync", "async"])
 async_in_lab = pytest.mark.parametrize(
-    "kind", ["sync", pytest.param("async", marks=pytest.mark.slow)]
+    "kind", ["sync", pytest.param("async", marks=pytest.mark.lab)]
 )
 """Like `both`, for tests of the dispatcher and its threads, which the two workers share."""
 

@@ -112,7 +112,7 @@ async def timeout_after_wait(job):
     counts="lost acked",
     options={"max_run_time": TIMEOUT},
     hangs=True,
-    slow=True,
+    in_lab=True,
 )
 async def max_run_time(job):
     if job.attempt == 1:
@@ -125,7 +125,7 @@ async def cancel(job):
     await hang(job)
 
 
-@scenario(**LOST, jobs=["cancelled 1"], slow=True)
+@scenario(**LOST, jobs=["cancelled 1"], in_lab=True)
 async def cancel_in_transactional_step(job):
     async def work(conn):
         await write(job, conn)
@@ -134,7 +134,7 @@ async def cancel_in_transactional_step(job):
     await resolved(job.transactional_step("write", for_step(job, work)))
 
 
-@scenario(jobs=["cancelled 1"], log=["WARNING *"], counts="lost", slow=True)
+@scenario(jobs=["cancelled 1"], log=["WARNING *"], counts="lost", in_lab=True)
 async def step_after_cancel(job):
     await resolved(job.step("cancel", lambda: client.cancel(job.job_id)))
 
@@ -143,7 +143,7 @@ async def step_after_cancel(job):
     jobs=["cancelled 1"],
     log=["WARNING will be retried: *JobNotFound*", "WARNING retry returned gone"],
     counts="lost",
-    slow=True,
+    in_lab=True,
 )
 async def transaction_after_cancel(job):
     client.cancel(job.job_id)
@@ -151,14 +151,16 @@ async def transaction_after_cancel(job):
         await write(job, conn)
 
 
-@scenario(batch=2, jobs=["cancelled 1", "done 1"], log=LOST["log"], counts="lost acked", slow=True)
+@scenario(
+    batch=2, jobs=["cancelled 1", "done 1"], log=LOST["log"], counts="lost acked", in_lab=True
+)
 async def cancel_in_batch(batch):
     client.cancel(batch[0].job_id)
     while not batch[0].lost:
         await pause(batch[0], 0.05)
 
 
-@scenario(**LOST, options={"visibility_timeout": 2 * TIMEOUT}, jobs=["scheduled 0"], slow=True)
+@scenario(**LOST, options={"visibility_timeout": 2 * TIMEOUT}, jobs=["scheduled 0"], in_lab=True)
 async def lost_lease(job):
     client.release(job.job_id, job.token, delay=HOUR)
     await hang(job)

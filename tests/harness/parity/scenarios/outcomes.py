@@ -37,7 +37,7 @@ async def result_that_is_not_json(_job):
     return lambda: None
 
 
-@scenario(log=["WARNING result dropped: too large"], slow=True)
+@scenario(log=["WARNING result dropped: too large"], in_lab=True)
 async def result_too_large(_job):
     return "x" * 2**21
 

@@ -59,7 +59,7 @@ async def failed_commit(job):
             await execute(conn, "insert into checked_at_commit values (1), (1)")
 
 
-@scenario(rows=["{level}"] * 2, steps=["long saved None"], progress=[1], slow=True)
+@scenario(rows=["{level}"] * 2, steps=["long saved None"], progress=[1], in_lab=True)
 async def progress_in_long_transactions(job):
     async def work(conn):
         await write(job, conn)
