@@ -26,7 +26,7 @@ from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load withi
 from support import environment, targets, time_limit
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
 from support.postgres import running_server
-from support.postgres.cluster import routed_cluster, server_with_plproxy
+from support.postgres.cluster import copy_of, routed_cluster, server_with_plproxy
 from support.postgres.executors import Source, executor_for, login_of
 from support.postgres.proxy import Proxy
 from support.postgres.reuse import lender_for
@@ -311,7 +311,7 @@ def lend(request, server):
     """A context manager for the owner's URI of a database that is like a clone of a template."""
     # The pool can neither answer a request for a password nor read encrypted messages.
     if request.config.getoption("--no-reuse") or not server.temporary:
-        yield partial(_clone, server)
+        yield partial(_new_clone, server)
     else:
         with lender_for(server) as lender:
             yield lender.lend
@@ -320,30 +320,35 @@ def lend(request, server):
 @pytest.fixture
 def empty_database(server):
     """The URI of a database without the schema."""
-    with _clone(server, None) as dsn:
+    with _new_clone(server, None) as dsn:
         yield dsn
 
 
 @pytest.fixture
-def database(request, server, template, lend):
-    """The URI of a database with the schema, which other tests may have used. See `reuse`."""
+def clone(request, server, lend):
+    """Like `lend`, but the database is new if the test's markers ask for that."""
     marker = request.node.get_closest_marker
+    return partial(_new_clone, server) if marker("fresh") or marker("alone") else lend
+
+
+@pytest.fixture
+def database(request, server, template, clone):
+    """The URI of a database with the schema, which earlier tests may have used."""
     # The tests that override `template` change the schema, so they could not pass a database on.
     is_overridden = template != request.config.stash.get(TEMPLATE, None)
-    is_new = is_overridden or marker("fresh") or marker("alone")
-    with _clone(server, template) if is_new else lend(template) as dsn:
+    with _new_clone(server, template) if is_overridden else clone(template) as dsn:
         yield dsn
 
 
 @pytest.fixture
 def old_database(server, release):
     """The URI of a database with the schema release that the test's parameter `release` names."""
-    with _clone(server, server.template_of(release)) as dsn:
+    with _new_clone(server, server.template_of(release)) as dsn:
         yield dsn
 
 
 @contextmanager
-def _clone(server, template):
+def _new_clone(server, template):
     with server.database(template) as name:
         yield server.dsn(name, server.owner)
         no_session_left(server, name)
@@ -465,8 +470,15 @@ def router_server(server):
         yield found
 
 
-@pytest.fixture
-def cluster(router_server, server, template):
-    """A router with shards 0, 1 and 2."""
+@pytest.fixture(scope="session")
+def cluster_template(router_server, server, template):
+    """The cluster that `cluster` copies."""
     with routed_cluster(router_server, server, template) as started:
+        yield started
+
+
+@pytest.fixture
+def cluster(cluster_template, router_server, clone):
+    """A router with shards 0, 1 and 2."""
+    with copy_of(cluster_template, router_server, clone) as started:
         yield started

@@ -4,6 +4,8 @@ import pytest
 
 from support.client.forks import needs_fork
 
+pytestmark = pytest.mark.fresh
+
 SCRIPT = """
 import ctypes, os, time
 

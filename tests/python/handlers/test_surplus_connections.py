@@ -16,6 +16,8 @@ from support.postgres.sql import scalar
 from support.worker.modes import Mode, async_task, task
 from support.worker.workers import WAIT_TIMEOUT, running
 
+pytestmark = pytest.mark.fresh
+
 BURST = 4
 MAX_IDLE = 0.02
 WRITE = "insert into sessions select pg_backend_pid() from pg_advisory_xact_lock_shared(1)"

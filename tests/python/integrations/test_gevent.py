@@ -9,6 +9,8 @@ import pytest
 from support.postgres.servers import ROOT
 from support.worker.resources import WAIT_TIMEOUT
 
+pytestmark = pytest.mark.fresh
+
 PROGRAM = ROOT / "tests/support/apps/gevent_app.py"
 SCENARIOS = ("wait", "ended_session", "inside_transactions", "more_calls_than_connections")
 # These need a psycopg that lets other greenlets run, as it does if gevent has patched first.

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import psycopg
 import pytest
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from pgq_sql import Client, router
 from pgq_sql._local_server._launcher import installations
@@ -84,3 +85,19 @@ def routed_cluster(router_server, server, template):
         for shard in shards[1:]:
             router.add_shard(dsn, shard)
         yield RoutedCluster(dsn, shards, server)
+
+
+@contextmanager
+def copy_of(cluster, router_server, clone):
+    """Yield a copy of a cluster that has no sessions. `clone` yields the URI of a shard's copy."""
+    with ExitStack() as stack:
+        shards = [stack.enter_context(clone(dbname_of(shard))) for shard in cluster.shards]
+        dsn = router_server.dsn(stack.enter_context(router_server.database(dbname_of(cluster.dsn))))
+        with psycopg.connect(dsn) as conn:
+            for number, shard in enumerate(shards):
+                parts = conninfo_to_dict(shard)
+                address = make_conninfo(**{key: parts[key] for key in ("host", "port", "dbname")})
+                conn.execute(
+                    "update pgq_sql.shard set conninfo = %s where number = %s", [address, number]
+                )
+        yield RoutedCluster(dsn, shards, cluster.server)

@@ -148,8 +148,9 @@ def lender_for(server):
         path.chmod(0o777)  # Like the server's socket, it is protected by its directory.
         listener.listen()
         descriptor = listener.fileno()
+        arguments = (str(descriptor), server_path, server.owner, PREFIX)
         pool = subprocess.Popen(
-            [sys.executable, "-I", session_pool.__file__, str(descriptor), server_path, PREFIX],
+            [sys.executable, "-I", session_pool.__file__, *arguments],
             bufsize=0,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,

@@ -1,13 +1,13 @@
 """A program that keeps the server's sessions open from one test to the next.
 
 A new session compiles and plans each function that it calls, which costs more than most tests.
-Clients connect to this program's socket, and it forwards their bytes unchanged. If a client closes
-its connection outside a transaction, the session is reset and kept for a later test. Within one
+Clients connect to this program's socket, and it forwards their bytes unchanged. If a client leaves
+outside a transaction, the session is reset and kept for a later test. Within one
 test, each connection still gets a session of its own.
 
 The arguments are the descriptor of a listening socket, the path of the server's socket, and the
-prefix of the databases whose sessions are kept. Each line on standard input begins a test, and is
-answered with a line. The program ends with its input.
+role and the prefix of the databases whose sessions are kept. Each line on standard input begins a
+test, and is answered with a line. The program ends with its input.
 """
 
 import socket
@@ -93,15 +93,15 @@ class Session:
         def forward_requests():
             nonlocal is_idle, is_resetting
             with suppress(OSError):
-                while data := client.recv(65536):
-                    if data == TERMINATE and is_idle:
-                        is_resetting = True
-                        self.socket.sendall(message(b"Q", RESET + b"\0"))
-                        return
+                while (data := client.recv(65536)) and not (is_idle and data == TERMINATE):
                     is_idle = False
                     self.socket.sendall(data)
             with suppress(OSError):
-                self.socket.shutdown(socket.SHUT_RDWR)
+                if is_idle:
+                    is_resetting = True
+                    self.socket.sendall(message(b"Q", RESET + b"\0"))
+                else:
+                    self.socket.shutdown(socket.SHUT_RDWR)
 
         threading.Thread(target=forward_requests, daemon=True).start()
         with suppress(OSError):
@@ -118,8 +118,8 @@ class Session:
 class Pool:
     """The sessions that have no client."""
 
-    def __init__(self, path, prefix):
-        self._path, self._prefix = path, prefix
+    def __init__(self, path, role, prefix):
+        self._path, self._role, self._prefix = path, role, prefix
         self._idle = []
         self._test = 0
         self._lock = threading.Lock()
@@ -170,7 +170,8 @@ class Pool:
         return Session(self._path, parameters), None
 
     def _release(self, session, is_reset):
-        is_wanted = session.parameters.get(b"database", b"").startswith(self._prefix)
+        role, database = (session.parameters.get(one, b"") for one in (b"user", b"database"))
+        is_wanted = role == self._role and database.startswith(self._prefix)
         if not (is_reset and is_wanted and session.greeting.startswith(AUTHENTICATED)):
             end(session.socket)
             return
@@ -182,9 +183,9 @@ class Pool:
                 end(unused.socket)
 
 
-def main(descriptor, path, prefix):
+def main(descriptor, path, role, prefix):
     listener = socket.socket(fileno=int(descriptor))
-    pool = Pool(path, prefix.encode())
+    pool = Pool(path, role.encode(), prefix.encode())
 
     def accept():
         while True:
