@@ -2,48 +2,39 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, LiteralString
 
 import psycopg
 import pytest
+from alembic.config import main as alembic_main
 
+from support.commands.cli import pgq
+from support.install.cases import each_of
 from support.install.install_methods import (
     INSTALL_METHODS,
     NEWEST,
     ODD_SCHEMA,
-    InstallMethod,
     alembic,
     application,
-    method_case,
-    pgq,
     psql,
 )
-from support.postgres.servers import Server
+from support.postgres.servers import ROOT, Server
 from support.schema import catalog
+
+pytestmark = pytest.mark.fresh
 
 Connection = psycopg.Connection[Any]
 
-every_method = pytest.mark.parametrize(
-    "method", [method_case(name, method) for name, method in INSTALL_METHODS.items()]
-)
 
-
-@pytest.fixture
-def empty(empty_database: str) -> Iterator[Connection]:
-    """A connection to the target database."""
-    with psycopg.connect(empty_database, autocommit=True) as conn:
-        yield conn
-
-
-@every_method
-@pytest.mark.sample(10)
+@pytest.mark.parametrize("name", each_of(INSTALL_METHODS, in_ci=["psql -f pgq_sql.sql"]))
+@pytest.mark.one_version
 def test_install_and_remove_under_any_schema_name(
-    method: InstallMethod, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
+    name: str, empty_database: str, empty: Connection, installed_catalog, tmp_path: Path
 ) -> None:
+    method = INSTALL_METHODS[name]
     method.up(empty_database, ODD_SCHEMA, tmp_path)
-    assert catalog.read(empty, ODD_SCHEMA) == catalog.read(conn)
+    assert catalog.read(empty, ODD_SCHEMA) == installed_catalog
     assert catalog.read(empty) == {}
     method.down(empty_database, ODD_SCHEMA, tmp_path)
     empty.execute("drop table if exists public.alembic_version")
@@ -63,33 +54,34 @@ def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> 
 
 @pytest.mark.core
 def test_alembic_installs_and_removes_the_schema(
-    empty_database: str, empty: Connection, conn: Connection
+    empty_database: str, empty: Connection, installed_catalog, monkeypatch
 ) -> None:
-    alembic(empty_database, "upgrade", "head")
-    assert catalog.read(empty) == catalog.read(conn)
-    alembic(empty_database, "downgrade", "base")
+    monkeypatch.setenv("PGQ_DSN", empty_database)
+    monkeypatch.chdir(ROOT)
+    alembic_main(["upgrade", "head"])
+    assert catalog.read(empty) == installed_catalog
+    alembic_main(["downgrade", "base"])
     assert catalog.leftovers(empty) == {}
 
 
 @pytest.mark.one_version
-def test_alembic_takes_over_from_psql(database: str, conn: Connection) -> None:
-    before = catalog.read(conn)
+def test_alembic_takes_over_from_psql(database: str, conn: Connection, installed_catalog) -> None:
     assert NEWEST in alembic(database, "current").out
     alembic(database, "upgrade", "head")
-    assert catalog.read(conn) == before
+    assert catalog.read(conn) == installed_catalog
     alembic(database, "downgrade", "base")
     assert catalog.leftovers(conn) == {}
 
 
 @pytest.mark.one_version
 def test_an_application_takes_over_from_psql(
-    database: str, conn: Connection, tmp_path: Path
+    database: str, conn: Connection, installed_catalog, tmp_path: Path
 ) -> None:
-    before = catalog.read(conn)
     alembic(database, "upgrade", "head", cwd=application(tmp_path, "pgq_sql", "psycopg"))
-    assert catalog.read(conn) == before
+    assert catalog.read(conn) == installed_catalog
 
 
+@pytest.mark.one_version
 def test_the_version_table_matches_schema_version(conn: Connection) -> None:
     version_table = conn.execute("select version_num from pgq_sql.alembic_version").fetchall()
     assert (
@@ -110,6 +102,7 @@ def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
     assert result.split("\n")[:3] == ["t", "inserted", '{"to": "a"}']
 
 
+@pytest.mark.one_version
 def test_install_into_an_existing_empty_schema(empty_database: str, empty: Connection) -> None:
     empty.execute("create schema pgq_sql")
     pgq(empty_database, "migrate")
@@ -125,13 +118,12 @@ def test_removal_keeps_other_objects(database: str, conn: Connection) -> None:
 
 
 def test_removal_fails_if_other_objects_depend_on_the_queue(
-    database: str, conn: Connection
+    database: str, conn: Connection, installed_catalog
 ) -> None:
-    before = catalog.read(conn)
     conn.execute("create view public.theirs as select * from pgq_sql.queues")
     result = pgq(database, "migrate", "--downgrade", "--to", "base", fails=True)
     assert "other objects depend on it" in result.err
-    assert catalog.read(conn) == before
+    assert catalog.read(conn) == installed_catalog
 
 
 @pytest.mark.one_version

@@ -8,6 +8,7 @@ import pytest
 
 from pgq_sql._schema import _install
 from support.install import plain_sql
+from support.install.cases import each_of, each_pair
 from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.shared_schema import add_application, application
 from support.install.upgrade import (
@@ -20,7 +21,7 @@ from support.install.upgrade import (
 )
 from support.integrations.django_project import Project
 
-pytestmark = pytest.mark.one_version
+pytestmark = [pytest.mark.fresh, pytest.mark.one_version]
 
 NOT_EMPTY = "schema pgq_sql is not empty"
 DELETES = "the removal of the queue from schema pgq_sql deletes 3 jobs: 1 live, 1 dead and 1 done"
@@ -61,8 +62,9 @@ def assert_healthy(conn):
     assert column(conn, f"{UNEXPECTED_FINDINGS} and subject !~ '^pid'") == []
 
 
-@pytest.mark.parametrize("name", INSTALL_METHODS)
-@pytest.mark.sample(5)
+@pytest.mark.parametrize(
+    "name", each_of(INSTALL_METHODS, in_ci=["psql -f pgq_sql.sql", "alembic --sql"])
+)
 def test_installation_and_removal(name, empty_database, conn, role, tmp_path):
     method, before = INSTALL_METHODS[name], add_application(conn, role)
 
@@ -89,8 +91,7 @@ def test_installation_and_removal(name, empty_database, conn, role, tmp_path):
     assert value(conn, "select obj_description('pgq_sql'::regnamespace)") is None
 
 
-@pytest.mark.parametrize("name", INSTALL_METHODS)
-@pytest.mark.sample(10)
+@pytest.mark.parametrize("name", each_of(INSTALL_METHODS, in_ci=["psql -f pgq_sql.sql"]))
 def test_a_removal_keeps_an_empty_schema_that_is_declared_as_shared(
     name, empty_database, conn, tmp_path
 ):
@@ -110,9 +111,9 @@ def test_installation_and_removal_with_django(empty_database, conn, role, tmp_pa
     assert application(conn) == before
 
 
-@pytest.mark.parametrize("release", previous_in_ci())
-@pytest.mark.parametrize("route", UPGRADES)
-@pytest.mark.sample(4)
+@pytest.mark.parametrize(
+    ("route", "release"), each_pair(UPGRADES, OLDER, in_ci=[("alembic --sql", PREVIOUS)])
+)
 def test_upgrade(route, release, old_database, tmp_path):
     with psycopg.connect(old_database, autocommit=True) as conn:
         before = add_application(conn, "pg_monitor")

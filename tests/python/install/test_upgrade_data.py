@@ -33,12 +33,15 @@ if TYPE_CHECKING:
 METHODS = {method.migrate: name for name, method in INSTALL_METHODS.items()}
 
 
-def every_method(runs_in_ci):
-    """Parametrize `method` and `older`. The pairs that the predicate rejects run in the lab."""
+def every_method(*in_ci):
+    """Parametrize `method` and `older`. CI runs the given (release, name) pairs.
+
+    It repeats the first on a second server. test_same_statements.py compares the other methods.
+    """
     cases = []
     for release, (migration, name) in product(OLDER, METHODS.items()):
-        marks = [] if runs_in_ci(name, release) else [pytest.mark.lab]
-        if (name, release) != ("pgq migrate", PREVIOUS):
+        marks = [] if (release, name) in in_ci else [pytest.mark.lab]
+        if (release, name) != in_ci[0]:
             marks.append(pytest.mark.one_version)
         cases.append(pytest.param(migration, release, id=f"{release}-{name}", marks=marks))
     return pytest.mark.parametrize(("method", "older"), cases, indirect=["older"], scope="module")
@@ -184,7 +187,7 @@ def finish_jobs(roles: dict[str, Connection]) -> None:
     assert admin.execute(UNEXPECTED_FINDINGS).fetchall() == []
 
 
-@every_method(lambda name, release: name == "pgq migrate" and release in (OLDER[0], PREVIOUS))
+@every_method((PREVIOUS, "pgq migrate"), (OLDER[0], "pgq migrate"))
 def test_upgrade_downgrade_and_upgrade_preserve_data(
     method: Callable[[str, str, str, Path], object],
     older: str,
@@ -208,7 +211,7 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
     finish_jobs(roles)
 
 
-@every_method(lambda _, release: release == PREVIOUS)
+@every_method((PREVIOUS, "plain SQL"), (PREVIOUS, "alembic"))
 def test_every_method_gives_the_catalog_of_a_direct_installation(
     method, older, fresh_catalog, database, conn, tmp_path
 ):
@@ -243,6 +246,7 @@ def test_jobs_of_the_new_release_finish_after_a_downgrade(
     finish_jobs(roles)
 
 
+@pytest.mark.one_version
 def test_a_successor_outlives_its_predecessor_after_a_downgrade(conn: Connection) -> None:
     migrate(conn)
     request = "select job_id from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
@@ -296,6 +300,7 @@ def without_kept(conn, release):
 
 
 @pytest.mark.parametrize("older", [PREVIOUS], indirect=True)
+@pytest.mark.one_version
 def test_upgrade_drops_the_functions_that_an_earlier_one_left(conn, fresh_catalog):
     """The packages up to 0.12 keep the private functions of the releases that they skip."""
     conn.execute(_releases.definitions("0001")["function", "_settled"])
@@ -304,6 +309,7 @@ def test_upgrade_drops_the_functions_that_an_earlier_one_left(conn, fresh_catalo
     assert catalog.read(conn) == fresh_catalog
 
 
+@pytest.mark.one_version
 def test_upgrade_restores_edited_and_dropped_functions(conn, fresh_catalog):
     conn.execute("alter function claim set jit = on; drop function pause_queue")
     conn.execute("alter function ack reset search_path")

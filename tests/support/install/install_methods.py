@@ -17,7 +17,6 @@ from textwrap import dedent
 from types import MappingProxyType
 
 import psycopg
-import pytest
 
 from pgq_sql._schema import _releases
 from support.commands.forked import run_module
@@ -241,11 +240,6 @@ INSTALL_METHODS = {
         partial(_migrate_application, "none"),
     ),
 }
-
-
-def method_case(name, value):
-    """Return a test parameter for an install method. CI repeats only one on a second server."""
-    return pytest.param(value, id=name, marks=() if name == "pgq sql" else pytest.mark.one_version)
 
 
 def application(folder: Path, schema: str, driver: str) -> Path:

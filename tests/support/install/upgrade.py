@@ -11,7 +11,7 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _install, _releases
-from support.install.install_methods import NEWEST, pgq
+from support.install.install_methods import NEWEST
 from support.postgres.servers import Server
 
 Connection = psycopg.Connection[Any]
@@ -52,11 +52,9 @@ def previous_in_ci(releases=OLDER, *, also=None):
 
 @cache
 def script(start: str, end: str) -> bytes:
-    """Return the output of `pgq sql` without its final COMMIT. A removal is forced."""
-    force = ["--force"] if end == "base" else []
-    text = pgq(None, "sql", "--from", start, "--to", end, *force).out.rstrip()
-    assert text.endswith("commit;")
-    return text.removesuffix("commit;").encode()
+    """Return the statements of `pgq sql` without its final COMMIT. A removal is forced."""
+    statements = _install.script(_install.SCHEMA, start, end, force=end == "base")
+    return "\n\n".join(("begin;", _install.READ_COMMITTED, *statements, "")).encode()
 
 
 def migrate(conn: Connection, end: str = NEWEST) -> None:
