@@ -30,6 +30,8 @@ from support.install.install_methods import (
 )
 from support.postgres.servers import SINGLE_FILE
 
+pytestmark = pytest.mark.fresh
+
 ENV = """\
 from alembic import context
 import pgq_sql.alembic
@@ -44,6 +46,8 @@ with given["engine"].connect() as connection:
         context.run_migrations()
 """
 INSTALL = f"pgq_sql.alembic.upgrade(op, to={NEWEST!r})"
+# Enough for a version table, and quicker to install.
+INSTALL_FIRST = "pgq_sql.alembic.upgrade(op, to='0001')"
 READS_REVISION = """\
 import os, sys, psycopg, sqlalchemy as sa
 from alembic.migration import MigrationContext
@@ -353,13 +357,13 @@ class TestPlugin:
 
 class TestInstallationHidesVersionTable:
     def test_online(self, project, empty_database):
-        config = project(empty_database, "pgq_sql, public", configured=False, second=INSTALL)
+        config = project(empty_database, "pgq_sql, public", configured=False, second=INSTALL_FIRST)
         with pytest.raises(sa.exc.DBAPIError, match=CAUSE):
             command.upgrade(config, "head")
         assert versions(empty_database) == ("base", "base")
 
     def test_offline(self, project, empty_database):
-        config = project(empty_database, "pgq_sql, public", configured=False, second=INSTALL)
+        config = project(empty_database, "pgq_sql, public", configured=False, second=INSTALL_FIRST)
         command.upgrade(config, "head", sql=True)
         done = psql(empty_database, text=config.output_buffer.getvalue(), fails=True)
         assert "queue schema pgq_sql is on the search_path" in done.err

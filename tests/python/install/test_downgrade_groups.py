@@ -4,7 +4,7 @@ import pytest
 
 from support.install.upgrade import column, migrate, value
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.fresh, pytest.mark.lab]
 
 HELD = """
 select create_queue('q', group_limit => unlimited(),

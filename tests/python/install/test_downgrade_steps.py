@@ -5,7 +5,7 @@ import pytest
 
 from support.install.upgrade import column, migrate, value
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.fresh, pytest.mark.lab]
 
 
 @pytest.fixture

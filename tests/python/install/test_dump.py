@@ -16,6 +16,7 @@ from pgq_sql._local_server._launcher import installations
 from pgq_sql._schema import _releases
 from support.fixtures import CHOICE
 from support.install import plain_sql
+from support.install.cases import lab
 from support.install.install_methods import INSTALL_METHODS, NEWEST, alembic
 from support.install.restore import (
     assert_queues_work,
@@ -46,6 +47,8 @@ if TYPE_CHECKING:
     from support.postgres.servers import Connection, Server
     from support.schema.catalog import Catalog
 
+pytestmark = pytest.mark.fresh
+
 
 @pytest.fixture(scope="module")
 def bindir(pytestconfig: pytest.Config) -> Path:
@@ -55,8 +58,7 @@ def bindir(pytestconfig: pytest.Config) -> Path:
     return found
 
 
-@pytest.mark.parametrize("form", ["plain", "custom"])
-@pytest.mark.sample(2)
+@pytest.mark.parametrize("form", ["plain", pytest.param("custom", marks=pytest.mark.one_version)])
 def test_a_restored_queue_works(
     form: Form,
     server: Server,
@@ -172,6 +174,7 @@ def test_an_upgraded_schema_dumps_like_a_new_one(
     assert sorted(map(sort_grants, upgraded)) == sorted(map(sort_grants, new))
 
 
+@pytest.mark.one_version
 def test_a_downgraded_schema_dumps_like_a_new_one(server, conn, database, role, bindir):
     admin, backup = (login(role())[0] for _ in range(2))
     setup = f"""select pgq_sql.grant_access('{admin}', 'admin');
@@ -205,9 +208,8 @@ def dump_after_every_release(server, bindir):
         return dump_entries(dsn, bindir)
 
 
-@pytest.mark.parametrize("method", ["pgq migrate", "pgq sql", "plain SQL"])
+@pytest.mark.parametrize("method", ["pgq migrate", lab("pgq sql"), lab("plain SQL")])
 @pytest.mark.one_version
-@pytest.mark.sample(3)
 def test_a_script_installs_what_the_releases_do(
     method, dump_after_every_release, empty_database, bindir, tmp_path
 ):

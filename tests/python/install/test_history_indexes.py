@@ -22,7 +22,10 @@ PARTITIONS = 18
 
 @pytest.fixture(scope="module")
 def template(server):
+    """A database that a script has upgraded from 0010."""
     with installed(server, "0010", SETUP) as name:
+        with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
+            migrate(conn)
         yield name
 
 
@@ -33,17 +36,16 @@ def session(connect):
 
 @pytest.fixture
 def conn(session):
-    conn = session()
-    migrate(conn)
-    return conn
+    return session()
 
 
 @pytest.mark.lab
-def test_pgq_migrate_upgrades_and_builds_them(database, session):
-    pgq(database, "migrate")
-    conn = session()
-    assert value(conn, VALID) == PARTITIONS
-    assert column(conn, FINDINGS) == []
+def test_pgq_migrate_upgrades_and_builds_them(server):
+    with installed(server, "0010", SETUP) as name:
+        pgq(dsn := server.dsn(name, server.owner), "migrate")
+        with psycopg.connect(dsn, options="-c search_path=pgq_sql") as conn:
+            assert value(conn, VALID) == PARTITIONS
+            assert column(conn, FINDINGS) == []
 
 
 @pytest.mark.lab

@@ -11,6 +11,8 @@ from support.commands.cli import pgq
 from support.install.upgrade import column, value
 from support.postgres.servers import wait_until
 
+pytestmark = pytest.mark.fresh
+
 DEFINITIONS = r"""
     select regexp_replace(pg_get_indexdef(indexrelid), 'INDEX \w+ ON', '') || indisprimary
     from pg_index i join pg_class c on c.oid = i.indexrelid

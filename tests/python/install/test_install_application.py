@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import warnings
-from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,27 +26,29 @@ from support.install.install_methods import (
     alembic,
     alembic_project,
     application,
-    pgq,
     psql,
     revision,
 )
 from support.postgres.servers import ROOT
 from support.schema import catalog
 
+pytestmark = pytest.mark.fresh
+
 Connection = psycopg.Connection[Any]
 upgrade, downgrade = pgq_sql.alembic.upgrade, pgq_sql.alembic.downgrade
 
 
-@pytest.fixture
-def engine(empty_database: str) -> Iterator[sa.Engine]:
-    """The application's engine."""
-    engine = sa.create_engine(
-        "postgresql+psycopg://",
-        creator=lambda: psycopg.connect(empty_database),
-        poolclass=sa.NullPool,
+def engine_of(dsn: str) -> sa.Engine:
+    """Return an engine that keeps no connection open."""
+    return sa.create_engine(
+        "postgresql+psycopg://", creator=lambda: psycopg.connect(dsn), poolclass=sa.NullPool
     )
-    yield engine
-    engine.dispose()
+
+
+@pytest.fixture
+def engine(empty_database: str) -> sa.Engine:
+    """The engine of an application that has no queue yet."""
+    return engine_of(empty_database)
 
 
 def operations(connection: sa.Connection) -> Operations:
@@ -98,15 +99,13 @@ def test_the_transaction_keeps_its_settings(engine: sa.Engine) -> None:
         assert connection.exec_driver_sql(settings).one() == before
 
 
-def test_repeating_a_migration_changes_nothing(engine: sa.Engine) -> None:
-    with engine.begin() as connection:
-        upgrade(operations(connection), to=NEWEST)
-    before = read(engine)
+def test_repeating_a_migration_changes_nothing(database: str, installed_catalog) -> None:
+    engine = engine_of(database)
     with engine.begin() as connection:
         upgrade(operations(connection), to=NEWEST)
         upgrade(operations(connection), to="base")
         downgrade(operations(connection), to=NEWEST)
-    assert read(engine) == before
+    assert read(engine) == installed_catalog
     for _ in range(2):
         with engine.begin() as connection:
             downgrade(operations(connection))
@@ -140,8 +139,9 @@ def test_an_unknown_release_is_rejected(engine: sa.Engine) -> None:
     assert read(engine) == {}
 
 
-def test_an_offline_script_rejects_another_release(database: str, conn: Connection) -> None:
-    before = catalog.read(conn)
+def test_an_offline_script_rejects_another_release(
+    database: str, conn: Connection, installed_catalog
+) -> None:
     op, buffer = offline()
     upgrade(op, to=NEWEST)
     result = psql(database, text=f"begin; {buffer.getvalue()} commit;", fails=True).err
@@ -150,7 +150,7 @@ def test_an_offline_script_rejects_another_release(database: str, conn: Connecti
     downgrade(op, from_="base")
     result = psql(database, text=f"begin; {buffer.getvalue()} commit;", fails=True).err
     assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in result
-    assert catalog.read(conn) == before
+    assert catalog.read(conn) == installed_catalog
 
 
 def test_offline_in_one_application_transaction(empty_database: str, engine: sa.Engine) -> None:
@@ -164,8 +164,8 @@ def test_offline_in_one_application_transaction(empty_database: str, engine: sa.
     assert read(engine, ODD_SCHEMA)["version_table"] == [NEWEST]
 
 
-def test_autogenerate_leaves_the_queue_alone(empty_database: str, engine: sa.Engine) -> None:
-    pgq(empty_database, "migrate")
+def test_autogenerate_leaves_the_queue_alone(database: str) -> None:
+    engine = engine_of(database)
 
     def differences(**options: Any) -> list[Any]:
         with engine.connect() as connection:
@@ -182,20 +182,18 @@ def test_autogenerate_leaves_the_queue_alone(empty_database: str, engine: sa.Eng
         assert len(differences(include_name=other)) > 3
 
 
-def test_a_revision_can_be_added_later(
-    empty_database: str, engine: sa.Engine, tmp_path: Path
-) -> None:
+def test_a_revision_can_be_added_later(database: str, tmp_path: Path) -> None:
     project = application(tmp_path, "pgq_sql", "psycopg")
-    alembic(empty_database, "upgrade", "head", cwd=project)
+    alembic(database, "upgrade", "head", cwd=project)
     again = f'pgq_sql.alembic.upgrade(op, to="{NEWEST}", from_="{NEWEST}")'
     revision(project, "app_4", "'app_3'", again)
-    alembic(empty_database, "upgrade", "head", cwd=project)
-    assert read(engine)["version_table"] == [NEWEST]
+    alembic(database, "upgrade", "head", cwd=project)
+    assert read(engine_of(database))["version_table"] == [NEWEST]
 
 
 @pytest.mark.parametrize("driver", ["psycopg", pytest.param("none", marks=pytest.mark.lab)])
 def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(
-    driver, empty_database, engine, conn, tmp_path
+    driver, empty_database, engine, installed_catalog, tmp_path
 ):
     alembic_project(tmp_path, driver)
     install = """pgq_sql.alembic.upgrade(op, to="0007")
@@ -207,7 +205,7 @@ def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(
         psql(empty_database, text=alembic(None, "upgrade", "head", "--sql", cwd=tmp_path).out)
     else:
         alembic(empty_database, "upgrade", "head", cwd=tmp_path)
-    assert read(engine) == catalog.read(conn)
+    assert read(engine) == installed_catalog
     with engine.connect() as connection:
         assert connection.scalar(sa.text("select payload from pgq_sql.claim('q', 'w')")) == 7
 

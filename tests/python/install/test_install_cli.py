@@ -43,14 +43,13 @@ def test_migrate_reports_the_change(empty_database: str) -> None:
     assert out("--downgrade", "--to", "base") == 'schema "pgq_sql" is at base: nothing to do\n'
 
 
-def test_check_changes_nothing(empty_database: str) -> None:
+def test_check_changes_nothing(empty_database: str, database: str) -> None:
     behind = pgq(empty_database, "migrate", "--check", fails=True)
     assert (behind.code, behind.out) == (1, 'schema "pgq_sql" is at base\n')
     assert behind.err == f"pgq: the schema is not at {NEWEST}. Run: pgq migrate\n"
     with psycopg.connect(empty_database) as conn:
         assert _install.installed(conn) == "base"
-    pgq(empty_database, "migrate")
-    assert pgq(empty_database, "migrate", "--check").out == f'schema "pgq_sql" is at {NEWEST}\n'
+    assert pgq(database, "migrate", "--check").out == f'schema "pgq_sql" is at {NEWEST}\n'
 
 
 def test_check_without_permission(server: Server, database: str) -> None:

@@ -10,12 +10,20 @@ import pgq_sql
 from pgq_sql import VersionMismatch
 from pgq_sql._schema import _install, _versions
 from support.fixtures import dbname_of
+from support.install.cases import lab
 from support.install.install_methods import NEWEST, alembic, application, pgq
+from support.install.upgrade import PREVIOUS
 from support.postgres.servers import ROOT, wait_until
 
+pytestmark = pytest.mark.fresh
 
-@pytest.mark.parametrize("encoding", ["SQL_ASCII", "LATIN1", "EUC_JP"])
-@pytest.mark.sample(3)
+
+@pytest.fixture
+def release():
+    return PREVIOUS
+
+
+@pytest.mark.parametrize("encoding", ["SQL_ASCII", lab("LATIN1"), lab("EUC_JP")])
 def test_encodings(server, encoding):
     name = f"{server.owner}_encoded"
     with server.admin() as admin:
@@ -37,20 +45,18 @@ def test_encodings(server, encoding):
     [_install.migrate, lambda dsn: alembic(dsn, "upgrade", "head")],
     ids=["pgq", "alembic"],
 )
-@pytest.mark.sample(2)
-def test_concurrent_upgrades_where_serializable_is_the_default(database, admin, upgrade):
-    admin.execute(
-        f"alter database {dbname_of(database)} set default_transaction_isolation = serializable"
-    )
-    _install.migrate(database, to="0001", downgrade=True)
-    waiting = "select 1 from pg_locks where locktype = 'advisory' and not granted"
+def test_concurrent_upgrades_where_serializable_is_the_default(server, old_database, upgrade):
+    name = dbname_of(old_database)
+    server.execute(f"alter database {name} set default_transaction_isolation = serializable")
+    waiting = "select 1 from pg_stat_activity where datname = %s and wait_event = 'advisory'"
     with ThreadPoolExecutor() as threads:
-        with psycopg.connect(database) as first:
+        with psycopg.connect(old_database) as first:
             _install.apply(first.execute, "pgq_sql", lambda _: NEWEST)
-            second = threads.submit(upgrade, database)
-            wait_until(lambda: admin.execute(waiting).fetchone(), 30)
+            second = threads.submit(upgrade, old_database)
+            wait_until(lambda: server.execute(waiting, [name]), 30)
         second.result()
-    assert _install.installed(admin) == NEWEST
+    with psycopg.connect(old_database) as conn:
+        assert _install.installed(conn) == NEWEST
 
 
 def become_newer(conn, min_client):

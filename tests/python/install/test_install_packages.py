@@ -27,7 +27,7 @@ SOURCES = ROOT / "python" / "pgq_sql"
 NOT_SOURCES = shutil.ignore_patterns(
     ".*", "*.egg-info", "__pycache__", "build", "dist", "node_modules", "results"
 )
-INSTALL = ("install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation")
+INSTALL = ("install", "--quiet", "--no-deps", "--no-index", "--no-compile", "--no-build-isolation")
 
 TOOLS = {"PYTHONWARNINGS": ""}  # Warnings of the build tools are not errors.
 

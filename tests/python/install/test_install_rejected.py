@@ -17,7 +17,12 @@ from support.install.install_methods import NEWEST, Done, alembic, application, 
 from support.postgres.servers import SINGLE_FILE, Server, wait_for_lock, wait_until
 from support.schema import catalog
 
+pytestmark = pytest.mark.fresh
+
 Connection = psycopg.Connection[Any]
+
+# Every release has the same checks and locks, and the first one is the quickest to install.
+SMALL_INSTALLATION = "migrate", "--to", _releases.FIRST
 
 
 @pytest.fixture
@@ -74,12 +79,12 @@ def test_no_permission_to_create_a_schema(unprivileged: str, tmp_path: Path) -> 
 
 
 def test_the_hinted_statement_fixes_the_permission(
-    unprivileged: str, admin: Connection, conn: Connection
+    unprivileged: str, admin: Connection, installed_catalog
 ) -> None:
     result = pgq(unprivileged, "migrate", fails=True).err
     admin.execute(result[result.index("create schema") :].encode())
     pgq(unprivileged, "migrate")
-    assert catalog.read(admin) == catalog.read(conn)
+    assert catalog.read(admin) == installed_catalog
 
 
 def test_a_schema_in_which_others_may_create(empty_database: str, tmp_path: Path) -> None:
@@ -89,7 +94,7 @@ def test_a_schema_in_which_others_may_create(empty_database: str, tmp_path: Path
         for done in failures(empty_database, tmp_path):
             assert "revoke create on schema pgq_sql from public" in done.out + done.err
         owner.execute("revoke create on schema pgq_sql from public")
-        pgq(empty_database, "migrate")
+        pgq(empty_database, *SMALL_INSTALLATION)
 
 
 def test_a_schema_from_a_newer_package(database: str, conn: Connection, tmp_path: Path) -> None:
@@ -114,11 +119,12 @@ def test_a_schema_from_a_newer_package(database: str, conn: Connection, tmp_path
     assert catalog.read(conn) == before
 
 
-def test_psql_file_on_an_installed_schema(database: str, conn: Connection) -> None:
-    before = catalog.read(conn)
+def test_psql_file_on_an_installed_schema(
+    database: str, conn: Connection, installed_catalog
+) -> None:
     result = psql(database, "-f", SINGLE_FILE, fails=True).err
     assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in result
-    assert catalog.read(conn) == before
+    assert catalog.read(conn) == installed_catalog
 
 
 @pytest.mark.parametrize(
@@ -177,8 +183,8 @@ def test_waiting_for_another_upgrade_times_out(empty_database: str) -> None:
         result = pgq(impatient, "migrate", fails=True)
         assert result.code == 1
         assert result.err.startswith("pgq: another upgrade of schema pgq_sql is still running. Run")
-        pgq(impatient, "migrate", "--schema", "another")
-    pgq(impatient, "migrate")
+        pgq(impatient, *SMALL_INSTALLATION, "--schema", "another")
+    pgq(impatient, *SMALL_INSTALLATION)
 
 
 def test_an_upgrade_waits_for_another(empty_database: str, server: Server) -> None:

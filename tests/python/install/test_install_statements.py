@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
-
 import pglast
 import pytest
 
@@ -54,10 +51,9 @@ def test_invalid_text(text: str, message: str) -> None:
 
 
 def test_statements_match_the_postgres_parser() -> None:
-    parse: Callable[[str], Any] = pglast.parse_sql
     files = [*(ROOT / "migrations/releases").rglob("*.sql")]
     assert len(files) >= 6
     for path in files:
         text = path.read_text("utf-8")
-        ours = [parse(each)[0].stmt for each in split(text)]
-        assert ours == [each.stmt for each in parse(text)]
+        ours = [list(pglast.split(each)) for each in split(text)]
+        assert ours == [[each] for each in pglast.split(text)]

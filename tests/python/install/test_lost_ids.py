@@ -12,6 +12,8 @@ from support.install.upgrade import previous_in_ci
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine
 
+pytestmark = pytest.mark.fresh
+
 ENQUEUE = "select job_id from pgq_sql.enqueue('q')"
 LOST_IDS = "select pg_sequence_last_value('pgq_sql.lost_ids')"
 
@@ -30,7 +32,6 @@ def test_a_new_installation(conn, connect):
 
 
 @pytest.mark.parametrize("release", previous_in_ci(also="0001"))
-@pytest.mark.sample(2)
 def test_an_upgraded_installation(old_database, connect):
     migrate(old_database)
     assert_later_sessions_skip_the_catalog(connect(old_database), connect(old_database))

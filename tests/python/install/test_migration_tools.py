@@ -11,7 +11,7 @@ from support.install.install_methods import NEWEST, pgq
 from support.install.migration_tools import TOOLS, ActiveRecord, Dbmate, Knex
 from support.install.programs import require
 from support.install.restore import assert_queues_work, populate
-from support.install.upgrade import PREVIOUS, column, migrate, value
+from support.install.upgrade import PREVIOUS, column, value
 from support.pages import text_of
 from support.schema import catalog
 
@@ -20,6 +20,11 @@ UPGRADE = plain_sql.upgrade().decode()
 
 # Fails only the first time. The new table shows where the search path leads.
 AFTERWARDS = "create table afterwards as select 1 / (nextval('public.attempts') - 1)"
+
+
+@pytest.fixture
+def release():
+    return PREVIOUS
 
 
 def each(*tools):
@@ -35,12 +40,6 @@ def project(request, tmp_path):
     tool = request.param
     require(tool.is_installed(), f"run `{tool.remedy}`")
     return tool(tmp_path)
-
-
-@pytest.fixture
-def expected(conn):
-    """The catalog of a new installation."""
-    return catalog.read(conn)
 
 
 @pytest.fixture
@@ -77,26 +76,28 @@ def assert_a_job_runs(conn):
 
 
 @each(*TOOLS)
-def test_an_installation_is_part_of_the_migration(project, empty_database, target, expected):
+def test_an_installation_is_part_of_the_migration(
+    project, empty_database, target, installed_catalog
+):
     project.add(INSTALL, AFTERWARDS)
     fail_and_repeat(project, empty_database, target)
-    assert catalog.read(target) == expected
+    assert catalog.read(target) == installed_catalog
     assert_a_job_runs(target)
 
 
 @each(*TOOLS)
 def test_an_upgrade_is_part_of_the_migration_and_keeps_the_jobs(
-    project, server, empty_database, target
+    project, server, old_database, connect
 ):
+    target = connect(old_database)
     worker, password = server.create_role()
     try:
-        migrate(target, PREVIOUS)
         before = populate(target, worker)
         jobs = "select (job_id, queue, payload)::text from pgq_sql.all_jobs order by job_id"
         stored = column(target, jobs)
 
         project.add(UPGRADE, AFTERWARDS)
-        fail_and_repeat(project, empty_database, target)
+        fail_and_repeat(project, old_database, target)
         assert value(target, "select pgq_sql.schema_version()") == NEWEST
         assert column(target, jobs) == stored
         assert_queues_work(target, server.dsn(target.info.dbname, worker, password), before)
@@ -107,18 +108,22 @@ def test_an_upgrade_is_part_of_the_migration_and_keeps_the_jobs(
 @pytest.mark.lab
 @each(*TOOLS)
 @pytest.mark.parametrize("first", [PREVIOUS, NEWEST])
-def test_the_history_replays_on_a_new_database(project, first, empty_database, target, expected):
+def test_the_history_replays_on_a_new_database(
+    project, first, empty_database, target, installed_catalog
+):
     """The first migration has the installation file of its time, or a newer one."""
     project.add(pgq(None, "sql", "--no-transaction", "--to", first).out, "create table one ()")
     project.add(UPGRADE, "alter table public.one add column two int")
     project.migrate(empty_database)
     assert applied(project, target) == 2
-    assert catalog.read(target) == expected
+    assert catalog.read(target) == installed_catalog
     assert_a_job_runs(target)
 
 
 @each(ActiveRecord, Dbmate)
-def test_the_dumped_structure_works_after_a_repair(project, server, empty_database, expected):
+def test_the_dumped_structure_works_after_a_repair(
+    project, server, empty_database, installed_catalog
+):
     project.add(INSTALL, "create table one ()")
     project.migrate(empty_database)
     project.dump(empty_database)
@@ -127,7 +132,7 @@ def test_the_dumped_structure_works_after_a_repair(project, server, empty_databa
         project.load(dsn)
         with psycopg.connect(dsn, autocommit=True) as conn:
             conn.execute("select pgq_sql.repair()")
-            assert catalog.read(conn)["functions"] == expected["functions"]
+            assert catalog.read(conn)["functions"] == installed_catalog["functions"]
             assert_a_job_runs(conn)
             project.add(UPGRADE, "drop table public.one")
             project.migrate(dsn)

@@ -132,12 +132,13 @@ def test_asyncpg_takes_one_statement_at_a_time(empty_database: str) -> None:
         )
 
 
-def test_a_second_branch_would_break_upgrade_head(empty_database: str, tmp_path: Path) -> None:
+@pytest.mark.fresh
+def test_a_second_branch_would_break_upgrade_head(database: str, tmp_path: Path) -> None:
     project = application(tmp_path, "pgq_sql", "psycopg")
     assert len(alembic(None, "heads", cwd=project).out.splitlines()) == 1
-    alembic(empty_database, "upgrade", "head", cwd=project)
+    alembic(database, "upgrade", "head", cwd=project)
     revision(project, "branch", None, "pass")
-    result = alembic(empty_database, "upgrade", "head", cwd=project, fails=True)
+    result = alembic(database, "upgrade", "head", cwd=project, fails=True)
     assert "Multiple head revisions" in result.err + result.out
 
 

@@ -21,6 +21,8 @@ from support.pages import text_of
 from support.postgres.servers import ROOT, wait_for_lock
 from support.schema import catalog
 
+pytestmark = pytest.mark.fresh
+
 INSTALL = plain_sql.install()
 UPGRADE = plain_sql.upgrade()
 GUIDE = "docs/howto/migration-tools.md"
@@ -34,12 +36,6 @@ WRITERS = """
     union select xmin::text from pgq_sql.alembic_version
     union select xmin::text from pgq_sql.routine
     order by 1"""
-
-
-@pytest.fixture
-def empty(empty_database):
-    with psycopg.connect(empty_database, autocommit=True) as conn:
-        yield conn
 
 
 from_previous = pytest.mark.parametrize("release", [PREVIOUS])
@@ -133,9 +129,9 @@ def test_a_schema_that_has_reached_the_release_is_not_changed(conn, release):
     assert column(conn, WRITERS) == before
 
 
-def test_a_tool_may_rewrite_question_marks_and_line_endings(empty, conn):
+def test_a_tool_may_rewrite_question_marks_and_line_endings(empty, installed_catalog):
     empty.execute(INSTALL.replace(b"?", b"$1").replace(b"\n", b"\r\n"))
-    assert catalog.read(empty) == catalog.read(conn)
+    assert catalog.read(empty) == installed_catalog
 
 
 def test_the_error_names_the_file_for_the_installed_release(empty):

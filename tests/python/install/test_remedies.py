@@ -165,6 +165,7 @@ def test_every_function_can_be_restored_from_its_file(conn, empty_database):
 
 
 @pytest.mark.lab
+@pytest.mark.fresh
 def test_repair_after_loading_a_structure_dump(pytestconfig, role, database, empty_database):
     """ActiveRecord dumps structure.sql with these options."""
     pg_dump = programs(pytestconfig.stash[CHOICE]) / "pg_dump"

@@ -11,6 +11,8 @@ from support.install.install_methods import NEWEST
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 
+pytestmark = pytest.mark.fresh
+
 REMOVE = ("migrate", "--downgrade", "--to", "base")
 REFUSAL = "would delete live or dead jobs"
 

@@ -11,8 +11,9 @@ from psycopg import sql
 
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE
+from support.install.cases import lab
 from support.install.restore import assert_queues_work, populate, same_rows
-from support.install.upgrade import PREVIOUS, previous_in_ci
+from support.install.upgrade import PREVIOUS
 from support.postgres.private_server import PrivateServer, bindir_for
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
@@ -68,9 +69,8 @@ def publisher(pytestconfig):
         yield private.server, bindir
 
 
-@pytest.mark.parametrize("via_root", [False, pytest.param(True, marks=pytest.mark.lab)])
-@pytest.mark.parametrize("release", previous_in_ci(["0001", PREVIOUS], also="0001"))
-@pytest.mark.sample(2)
+@pytest.mark.parametrize("via_root", [False, lab(True)])
+@pytest.mark.parametrize("release", ["0001", lab(PREVIOUS)])
 def test_a_replica_follows_and_takes_over(publisher, release, via_root):
     server, bindir = publisher
     worker, password = server.create_role()

@@ -5,9 +5,12 @@ import pytest
 
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE, dbname_of
+from support.install.cases import lab
 from support.install.install_methods import NEWEST, alembic, pgq, psql, run
-from support.install.restore import assert_queues_work, login, populate, programs, same_rows
+from support.install.restore import assert_queues_work, copy, login, populate, programs, same_rows
 from support.install.upgrade import OLDER, previous_in_ci
+
+pytestmark = pytest.mark.fresh
 
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 TRUNCATE_ALL = """
@@ -44,10 +47,14 @@ def findings(conn):
 
 @pytest.mark.parametrize(
     "options",
-    [(), ("-O",), ("-O", "-x"), ("-n", "pgq_sql", "--column-inserts", "--load-via-partition-root")],
+    [
+        (),
+        lab(("-O",)),
+        ("-O", "-x"),
+        lab(("-n", "pgq_sql", "--column-inserts", "--load-via-partition-root")),
+    ],
     ids=" ".join,
 )
-@pytest.mark.sample(2)
 def test_restore_over_the_same_database(options, database, conn, connect, role, dump):
     worker = role()
     before = populate(conn, login(worker)[0])
@@ -67,7 +74,6 @@ def test_restore_over_an_upgraded_database(server, target, empty_database, role,
 
 
 @pytest.mark.parametrize("schema_from", ["dump", "migrate"])
-@pytest.mark.sample(2)
 def test_data_only(schema_from, server, target, empty_database, database, conn, role, dump):
     user, password = login(role())
     before = populate(conn, user)
@@ -115,6 +121,17 @@ def test_restore_without_privileges(database, conn, admin, as_role, dump):
     assert producer.execute("select job_id from pgq_sql.enqueue('q')").fetchone() == (2,)
 
 
+@pytest.fixture(scope="module")
+def schema_only(pytestconfig, server, template):
+    """The name of a database into which a dump without data has been restored."""
+    bindir = programs(pytestconfig.stash[CHOICE])
+    with server.database(prefix="pgq_template") as name:
+        with server.database(template) as source:
+            dsns = [server.dsn(one, server.owner) for one in (source, name)]
+            copy(*dsns, "custom", bindir, bindir, "--schema-only")
+        yield name
+
+
 @pytest.mark.parametrize(
     "repair",
     [
@@ -124,17 +141,15 @@ def test_restore_without_privileges(database, conn, admin, as_role, dump):
     ],
     ids=["migrate", "alembic", "psql"],
 )
-@pytest.mark.sample(3)
-def test_schema_only_restore(repair, target, empty_database, database, dump):
-    dump(database, "--schema-only")(empty_database)
-    assert findings(target) == {"installation record missing"}
-    repair(empty_database)
-    assert findings(target) == set()
-    assert _install.installed(target) == NEWEST
+def test_schema_only_restore(repair, clone, schema_only):
+    with clone(schema_only) as dsn, psycopg.connect(dsn, autocommit=True) as target:
+        assert findings(target) == {"installation record missing"}
+        repair(dsn)
+        assert findings(target) == set()
+        assert _install.installed(target) == NEWEST
 
 
 @pytest.mark.parametrize("release", previous_in_ci([*OLDER, NEWEST]))
-@pytest.mark.sample(2)
 def test_capabilities_survive_truncating_all_tables(release, database, conn, as_role):
     _install.migrate(database, to=release, downgrade=True)
     granted = {(as_role(capability).info.user, capability) for capability in CAPABILITIES}

@@ -3,12 +3,14 @@
 import json
 import shlex
 from contextlib import ExitStack
+from functools import partial
 from importlib.metadata import version
 
 import pytest
 
 from interface.samples import FOLDER
 from pgq_sql import Client
+from support.commands import cli
 from support.commands.console import until_ctrl_c
 from support.install.install_methods import NEWEST, run
 from support.install.releases import MAIN, PREVIOUS_PACKAGE, SCHEMAS, installation
@@ -111,6 +113,7 @@ def test_workers_of_both_packages_continue_each_others_jobs(
 
 
 @pytest.mark.lab
+@pytest.mark.fresh
 def test_commands(database, conn):
     def output(command):
         return json.loads(pgq(PREVIOUS_PACKAGE, database, *command.split(), "--json").out)
@@ -152,8 +155,9 @@ def test_dashboard(client, database):
 @pytest.mark.parametrize("release", [SCHEMAS[PREVIOUS_PACKAGE]])
 def test_an_export_goes_to_the_current_release_and_back(server, old_database, database, release):
     def copied(export, package, dsn):
-        pgq(package, dsn, "import", "-", text=export)
-        return pgq(package, dsn, "export").out
+        command = cli.pgq if package == MAIN else partial(pgq, package)
+        command(dsn, "import", "-", text=export)
+        return command(dsn, "export").out
 
     def records(export):
         _, *found, _ = map(json.loads, export.splitlines())

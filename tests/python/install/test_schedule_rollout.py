@@ -6,12 +6,13 @@ import sys
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+import psycopg
 import pytest
 
 import pgq_sql
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from support.install.install_methods import run
+from support.install.cases import lab
 from support.install.releases import tree
 from support.install.upgrade import PREVIOUS
 from support.postgres.servers import wait_until
@@ -38,9 +39,13 @@ worker.run()
 """
 
 
-@pytest.mark.parametrize("application", ["", "shop"])
-@pytest.mark.sample(2)
-def test_a_rollout_from_the_previous_package_and_a_rollback(empty_database, application):
+@pytest.fixture
+def release():
+    return PREVIOUS
+
+
+@pytest.mark.parametrize("application", ["", lab("shop")])
+def test_a_rollout_from_the_previous_package_and_a_rollback(old_database, application):
     previous = tree(f"0.{int(PREVIOUS)}") / "python"
     old = previous, "30", "clean", "removed"
     new = Path(pgq_sql.__file__).parents[1], "3", "clean", "added"
@@ -48,7 +53,7 @@ def test_a_rollout_from_the_previous_package_and_a_rollback(empty_database, appl
     @contextmanager
     def worker(package, *arguments):
         command = [sys.executable, "-c", PROGRAM, application, *arguments]
-        env = os.environ | {"PGQ_DSN": empty_database}
+        env = os.environ | {"PGQ_DSN": old_database}
         with subprocess.Popen(command, cwd=package, env=env) as process:
             try:
                 yield
@@ -73,14 +78,17 @@ def test_a_rollout_from_the_previous_package_and_a_rollback(empty_database, appl
         wait_until(has_run, PROGRAM_TIMEOUT, message=f"the jobs of {expected}")
 
     def has_reported():
-        return "clean" in run(*old_pgq, "schedules", dsn=empty_database, cwd=previous).out
+        query = "select from pgq_sql.schedule_report, pgq_sql.schedules s where s.name = 'clean'"
+        return conn.execute(query).rowcount
 
-    old_pgq = sys.executable, "-m", "pgq_sql"
-    _install.migrate(empty_database, to=PREVIOUS)
-    with Client(empty_database) as client, ExitStack() as new_worker:
+    with (
+        psycopg.connect(old_database, autocommit=True) as conn,
+        Client(old_database) as client,
+        ExitStack() as new_worker,
+    ):
         with worker(*old):
             wait_until(has_reported, PROGRAM_TIMEOUT)
-            _install.migrate(empty_database)
+            _install.migrate(old_database)
             fires(clean=30, removed=30)
             new_worker.enter_context(worker(*new))
             fires(clean=3, added=3, removed=30)

@@ -15,6 +15,8 @@ from support.install.shared_schema import add_application, application
 from support.install.upgrade import OLDER, PREVIOUS, column, value
 from support.schema import catalog
 
+pytestmark = pytest.mark.fresh
+
 SHARED = "Shared with pgq_sql. It has the tables of the shop."
 FUNCTIONS = """
     select replace(oid::regprocedure::text, '"', '') from pg_proc
@@ -46,12 +48,6 @@ with sqlalchemy.create_engine("postgresql+psycopg://", creator=connect).connect(
 @pytest.fixture
 def name(role):
     return login(role())[0]
-
-
-@pytest.fixture
-def empty(empty_database):
-    with psycopg.connect(empty_database, autocommit=True) as conn:
-        yield conn
 
 
 def declare_shared(conn, schema="pgq_sql"):
@@ -119,19 +115,16 @@ class TestConflicts:
         assert "Choose another schema" in error.value.diag.message_hint
         assert catalog.leftovers(empty) == before
 
-    @pytest.mark.parametrize(("start", "end"), [("0005", NEWEST), ("0005", "0004")])
-    @pytest.mark.sample(2)
-    def test_a_table_with_the_name_of_a_later_one_keeps_its_rows(
-        self, empty_database, empty, start, end
-    ):
+    @pytest.mark.parametrize(("release", "end"), [("0005", NEWEST), ("0005", "0004")])
+    def test_a_table_with_the_name_of_a_later_one_keeps_its_rows(self, old_database, release, end):
         """The upgrade to 0006 empties that table, and the downgrade from 0005 drops it."""
-        _install.migrate(empty_database, to=start)
-        empty.execute("create table pgq_sql.follow_up as select 1 as id")
-        with pytest.raises(psycopg.errors.DuplicateObject, match="table follow_up"):
-            _install.migrate(empty_database, to=end, downgrade=end < start)
-        empty.execute("alter table pgq_sql.follow_up rename to call_back")
-        _install.migrate(empty_database, to=end, downgrade=end < start)
-        assert column(empty, "table pgq_sql.call_back") == [1]
+        with psycopg.connect(old_database, autocommit=True) as conn:
+            conn.execute("create table pgq_sql.follow_up as select 1 as id")
+            with pytest.raises(psycopg.errors.DuplicateObject, match="table follow_up"):
+                _install.migrate(old_database, to=end, downgrade=end < release)
+            conn.execute("alter table pgq_sql.follow_up rename to call_back")
+            _install.migrate(old_database, to=end, downgrade=end < release)
+            assert column(conn, "table pgq_sql.call_back") == [1]
 
     def test_an_upgrade_does_not_replace_a_function(self, empty_database, empty):
         _install.migrate(empty_database, to="0003")
@@ -177,7 +170,6 @@ def test_an_extension_in_the_schema_is_left_alone(server, empty_database, empty,
 
 
 @pytest.mark.parametrize("may_create_schemas", [True, False])
-@pytest.mark.sample(2)
 def test_a_removal_keeps_a_schema_that_is_declared_as_shared(
     server, role, admin, may_create_schemas
 ):

@@ -11,6 +11,8 @@ from pgq_sql._schema._install import migrate
 from support.commands.cli import assert_usage_error, pgq
 from support.postgres.sql import scalar
 
+pytestmark = pytest.mark.fresh
+
 RELATIONS = """select oid from pg_class
     where relnamespace = 'pgq_sql'::regnamespace and relkind in ('r', 'S')"""
 
@@ -43,7 +45,6 @@ def test_logged_tables_have_no_other_column_that_could_name_a_job(conn):
 
 
 @pytest.mark.parametrize("method", ["migrate", "sql", "alembic"])
-@pytest.mark.sample(2)
 def test_a_second_installation(database, conn, method):
     options = ("--schema", "hot", "--shard", "3", "--unlogged")
     if method == "migrate":

@@ -13,11 +13,7 @@ from support.install.upgrade import PREVIOUS, column, value
 from support.integrations.django_project import Project
 from support.schema import catalog
 
-
-@pytest.fixture
-def empty(empty_database):
-    with psycopg.connect(empty_database, autocommit=True) as conn:
-        yield conn
+pytestmark = pytest.mark.fresh
 
 
 def rename(conn, name):
@@ -27,7 +23,6 @@ def rename(conn, name):
 
 
 @pytest.mark.parametrize(("objects", "row"), [("0004", NEWEST), (NEWEST, "0004")])
-@pytest.mark.sample(2)
 def test_a_wrong_version_row_fails_with_the_remedy(empty_database, empty, objects, row):
     _install.migrate(empty_database, to=objects)
     empty.execute("update pgq_sql.alembic_version set version_num = %s", [row])

@@ -1,13 +1,21 @@
 """Migrations keep the starts that a rate has counted, and report the named limits they remove."""
 
+import pytest
+
 from support.install.upgrade import migrate, value
+
+pytestmark = pytest.mark.fresh
 
 CLAIM = "select count(*) from claim('q', 'w', 10)"
 
 
-def test_starts_of_0013_count_after_the_upgrade_and_a_change_of_the_interval(conn):
-    conn.execute("set search_path = pgq_sql")
-    migrate(conn, "0013")
+@pytest.fixture
+def release():
+    return "0013"
+
+
+def test_starts_of_0013_count_after_the_upgrade_and_a_change_of_the_interval(old_database, connect):
+    conn = connect(old_database, options="-c search_path=pgq_sql")
     conn.execute("select create_queue('q', rate_limit => 3, rate_interval => '1 hour')")
     conn.execute("select enqueue('q') from generate_series(1, 10)")
     assert value(conn, CLAIM) == 3

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from pgq_sql._schema import _releases
+from support.install.cases import each_pair
 from support.install.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.install.upgrade import (
     PREVIOUS,
@@ -88,8 +89,14 @@ upgrade_only = pytest.mark.parametrize("start", [PREVIOUS], indirect=True)
 @pytest.fixture(scope="module")
 def templates(server: Server) -> Iterator[Callable[[str], str]]:
     """Returns the template database of a release, which it creates on first use."""
+
+    def create(release):
+        name = stack.enter_context(installed(server, release, SETUP))
+        server.compact_catalogs(name)
+        return name
+
     with ExitStack() as stack:
-        yield cache(lambda release: stack.enter_context(installed(server, release, SETUP)))
+        yield cache(create)
 
 
 @pytest.fixture
@@ -127,7 +134,6 @@ def check_calls(conn: Connection, release: str) -> None:
 
 
 @pytest.mark.parametrize("arguments", ["", ", group_key => 'g', dedup_key => 'k', priority => 1"])
-@pytest.mark.sample(3)
 def test_open_producer_does_not_block_the_migration(
     end: str, arguments: str, session: Session, conn: Connection
 ) -> None:
@@ -142,7 +148,6 @@ def test_open_producer_does_not_block_the_migration(
 
 @pytest.mark.parametrize("method", ["pgq migrate", "application, psycopg"])
 @upgrade_only
-@pytest.mark.sample(2)
 def test_upgrade_keeps_rows_committed_while_it_waits(
     method: str,
     database: str,
@@ -267,10 +272,15 @@ PAUSED = {
     "list_jobs": ("select count(*) > 0 from list_jobs('q', 'done')", "lock table dead_job", 0),
     "queue_stats": ("select ready > 0 from queue_stats('q')", "lock table dead_job", 0),
 }
+PAUSED_IN_CI = [
+    *((PREVIOUS, case) for case in ("enqueue", "ack before delete", "queue_stats")),
+    *((NEWEST, case) for case in ("claim", "list_jobs")),
+]
 
 
-@pytest.mark.parametrize("case", PAUSED)
-@pytest.mark.sample(4)
+@pytest.mark.parametrize(
+    ("start", "case"), each_pair((PREVIOUS, NEWEST), PAUSED, in_ci=PAUSED_IN_CI), indirect=["start"]
+)
 def test_call_in_progress_succeeds_after_the_migration(
     case: str, start: str, end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:

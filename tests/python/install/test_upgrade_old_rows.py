@@ -8,13 +8,15 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _install
+from support.install.cases import each_pair
 from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.upgrade import (
+    OLDER,
+    PREVIOUS,
     UNEXPECTED_FINDINGS,
     column,
     installed,
     migrate,
-    oldest_and_previous_in_ci,
     script,
     value,
 )
@@ -82,6 +84,7 @@ def templates(server):
         name = stack.enter_context(installed(server, "0001", UNDER_0001))
         with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
             age(conn, release)
+        server.compact_catalogs(name)
         return name
 
     with ExitStack() as stack:
@@ -151,9 +154,10 @@ def check_retention(conn, release):
     assert value(conn, "select count(*) from done_job") == 0
 
 
-@pytest.mark.parametrize("method", ["alembic", "pgq sql"])
-@pytest.mark.parametrize("release", oldest_and_previous_in_ci())
-@pytest.mark.sample(3)
+@pytest.mark.parametrize(
+    ("release", "method"),
+    each_pair(OLDER, ["alembic", "pgq sql"], in_ci=[(OLDER[0], "alembic"), (PREVIOUS, "pgq sql")]),
+)
 def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, tmp_path):
     history = column(conn, HISTORY)
     done = INSTALL_METHODS[method].migrate(database, release, NEWEST, tmp_path)
@@ -185,7 +189,6 @@ def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
 
 @from_0013
 @pytest.mark.parametrize("isolation", ["read committed", "repeatable read", "serializable"])
-@pytest.mark.sample(3)
 def test_rows_that_0013_has_not_moved_are_kept(isolation, session, conn, fresh_catalog):
     history = column(conn, HISTORY)
     migrator = session()

@@ -79,6 +79,7 @@ def test_client_and_worker_continue_after_an_upgrade(package, empty_database):
 
 
 @pytest.mark.lab
+@pytest.mark.fresh
 def test_worker_and_commands_start_on_the_newest_schema(package, database, conn):
     before = catalog.read(conn)
     assert f"is at {NEWEST}: nothing to do" in old_pgq(package, database, "migrate")

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from pgq_sql._schema import _install
+from support.install.cases import lab
 from support.install.install_methods import NEWEST
 from support.install.upgrade import column, migrate, script, value
 from support.postgres.servers import wait_for_lock
@@ -74,8 +75,7 @@ def old(old_database, connect):
     return conn
 
 
-@pytest.mark.parametrize("application", ["shop", "default:app", "django"])
-@pytest.mark.sample(3)
+@pytest.mark.parametrize("application", ["shop", lab("default:app"), lab("django")])
 def test_schedules_keep_their_state_in_both_directions(old, application):
     start(old, "first", application, listed("kept", "paused", "removed", "removed and paused"))
     old.execute("select pause_schedule('paused'), pause_schedule('removed and paused')")
@@ -173,7 +173,6 @@ CALLS = {
 
 
 @pytest.mark.parametrize("end", [NEWEST, "0013"])
-@pytest.mark.sample(2)
 def test_calls_that_wait_for_a_migration_succeed(old, old_database, connect, end):
     if end != NEWEST:
         migrate(old)

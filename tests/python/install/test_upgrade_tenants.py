@@ -11,10 +11,14 @@ ACK = "select ack(id, token) from job where lease_until is not null"
 PARKED = "select count(*) from job where turn = _turn_parked_group()"
 
 
+@pytest.fixture(scope="module")
+def template(server):
+    return server.template_of("0013")
+
+
 def block_with_retries(conn, slots, own_limit, order):
     """On 0013, jobs that retry in a day take all slots of the group, and the others are parked."""
     conn.execute("set search_path = pgq_sql")
-    migrate(conn, "0013")
     options = "options => jsonb_build_object('group_order', %s::text)"
     conn.execute(
         f"select create_queue('q', group_limit => %s, {options})",
@@ -35,7 +39,6 @@ def next_claim(conn):
 
 
 @pytest.mark.parametrize(("own_limit", "order"), [(False, "fifo"), (True, "round_robin")])
-@pytest.mark.sample(2)
 def test_the_backlog_of_a_tenant_runs_while_its_old_retries_wait(conn, own_limit, order):
     block_with_retries(conn, 3, own_limit, order)
     migrate(conn)
