@@ -104,7 +104,6 @@ def test_setup_is_measured_with_slow_commits(bench_server, setup):
     assert all(measured.values())
 
 
-@pytest.mark.lab
 def test_lost_or_repeated_receipt_fails_the_run(bench_server):
     rows = "insert into orders (receipts, attempt) values (1, 1), (0, null), (2, 1), (1, 2)"
     with (
@@ -235,7 +234,6 @@ def test_slices_count_the_finished_jobs(bench_server, load):
     assert counted == pytest.approx(after - before, abs=3 * load.clients * load.jobs)
 
 
-@pytest.mark.lab
 def test_empty_claim_fails_the_run(bench_server):
     load = replace(contenders.claim(10), fill=None)
     with (
@@ -246,7 +244,6 @@ def test_empty_claim_fails_the_run(bench_server):
         running.finish()
 
 
-@pytest.mark.lab
 def test_failed_worker_fails_the_run(bench_server):
     with (
         Library("Worker").start(bench_server, "drain", "not a number") as worker,
@@ -255,7 +252,6 @@ def test_failed_worker_fails_the_run(bench_server):
         worker.next_time()
 
 
-@pytest.mark.lab
 def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
     monkeypatch.setattr(task_queues, "TIMEOUT", 0)
     with ExitStack() as stack:
@@ -264,7 +260,6 @@ def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
             queue.wait_until_finished(1)
 
 
-@pytest.mark.lab
 def test_lost_or_repeated_work_fails_the_run(bench_server, monkeypatch):
     monkeypatch.setattr(commands, "TIMEOUT", 0)
     with ExitStack() as stack:

@@ -499,7 +499,6 @@ def move(request, releases, empty_database, conn, monkeypatch):
         "0003 0002 0004 0002 base 0004 base",
     ],
 )
-@pytest.mark.sample(3)
 def test_every_route_gives_the_catalog_of_a_direct_installation(route, move, conn, direct):
     for release in route.split():
         move(release)

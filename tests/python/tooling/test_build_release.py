@@ -66,6 +66,7 @@ def test_a_target_that_would_stay_relative_is_an_error(text):
         build_release.with_absolute_links(text, URL, "v1")
 
 
+@pytest.mark.lab
 def test_a_wrong_tag_and_an_open_release_are_refused(unfrozen, capsys):
     for tag, error in (("v0.0.1", f"needs the tag {TAG}"), (TAG, "is not frozen")):
         assert build_release.main([tag, URL, f"--root={unfrozen}"]) == 1

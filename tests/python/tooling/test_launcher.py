@@ -65,7 +65,6 @@ def test_an_unusable_installation_is_reported(public, monkeypatch):
     ("variables", "collation"),
     [({"LC_ALL": "C"}, "C"), ({"LC_TIME": "xx_XX.UTF-8"}, "C.UTF-8")],
 )
-@pytest.mark.sample(2)
 def test_only_an_unusable_locale_is_replaced(public, monkeypatch, variables, collation):
     for name, value in variables.items():
         monkeypatch.setenv(name, value)

@@ -11,6 +11,8 @@ import build_sql
 import open_release
 from support.postgres.servers import ROOT
 
+pytestmark = pytest.mark.lab
+
 FROZEN = build_sql.current(ROOT)
 OLD, NEW = int(FROZEN), int(FROZEN) + 1
 OPENED = f"{NEW:04}"
@@ -60,7 +62,6 @@ def run(root, *arguments):
     return open_release.main(["--root", str(root), *arguments])
 
 
-@pytest.mark.lab
 def test_the_opened_release_can_be_built_and_frozen(root):
     assert run(root) == 0
 

@@ -28,18 +28,22 @@ def root(tmp_path):
     return tmp_path
 
 
+@pytest.fixture(scope="module")
+def counts():
+    return count(ROOT)
+
+
 @pytest.mark.core
 def test_the_page_is_fresh():
     assert PAGE.read_text() == render(ROOT), "run make reference"
 
 
-def test_the_counts_are_those_of_an_installation(conn):
-    assert count(ROOT) == Counts(*conn.execute(INSTALLED).fetchone())
+def test_the_counts_are_those_of_an_installation(conn, counts):
+    assert counts == Counts(*conn.execute(INSTALLED).fetchone())
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/explanation/choosing.md"])
-def test_other_pages_round_the_counts(page):
-    counts = count(ROOT)
+def test_other_pages_round_the_counts(page, counts):
     size = f"about {round(counts.functions, -2)} functions and {round(counts.tables, -1)} tables"
     assert size in (ROOT / page).read_text().lower(), f"write {size!r} in {page}"
 
