@@ -3,6 +3,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
+\ir ../support/no_catalog_checks.sql
 select plan(19);
 
 -- Findings about the queues, not about the server. monitor.sql tests 'no live worker'.

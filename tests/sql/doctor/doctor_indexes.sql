@@ -5,7 +5,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(6);
 
-select is_empty($$ select 1 from doctor() where finding like 'index %' $$, 'no index is missing');
+select is_empty($$ select from _index_findings() $$, 'no index is missing');
 drop index job_step_sweep, link_of, done_job_expiry_day;
 alter table job_wait drop constraint job_wait_pkey;
 create temp table findings as
@@ -37,7 +37,7 @@ begin
     from findings);
 end
 $$;
-select is_empty($$ select 1 from doctor() where finding like 'index %' $$,
+select is_empty($$ select from _index_findings() $$,
   'the statements of the hints restore the indexes');
 
 select * from finish();

@@ -3,6 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
 select plan(15);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$

@@ -2,6 +2,7 @@
 -- waits, so a sequence of counts replaces the server's.
 begin;
 set local search_path = pgq_sql, tap, public;
+\ir ../support/no_catalog_checks.sql
 select plan(3);
 
 create temp sequence samples;

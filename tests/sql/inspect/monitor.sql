@@ -2,6 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
+\ir ../support/no_catalog_checks.sql
 select plan(43);
 
 -- Sets the clock to the given time after the start of a minute.

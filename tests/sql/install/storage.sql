@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 select plan(25);
 
 create function pg_temp.findings() returns text language sql as
-  $$ select string_agg(finding, ', ') from pgq_sql.doctor() where finding ~ 'storage|ids' $$;
+  $$ select string_agg(finding, ', ') from pgq_sql._storage_findings() $$;
 
 select is(shard_number(), 0, 'an installation begins as shard 0');
 select throws_ok(format('select set_shard(%L)', n), '22023', null, 'invalid shard number')
@@ -24,7 +24,8 @@ select throws_ok('select set_shard(1)', 'JQ004', null, 'and a retained job');
 delete from done_job;
 
 alter table job set unlogged;
-select is(pg_temp.findings(), 'mixed storage', 'doctor reports a table that was changed directly');
+select is((select string_agg(finding, ', ') from doctor() where finding ~ 'storage|ids'),
+  'mixed storage', 'doctor reports a table that was changed directly');
 select set_storage('logged');
 select is(pg_temp.findings(), null, 'set_storage repairs it');
 

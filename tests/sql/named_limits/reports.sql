@@ -4,6 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
 \ir ../support/costs.sql
+\ir ../support/no_catalog_checks.sql
 select plan(11);
 
 select set_limit('tokens', 100, '1 hour');

@@ -3,6 +3,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
+\ir ../support/no_catalog_checks.sql
 select plan(33);
 select create_queue('q'), create_queue('r');
 

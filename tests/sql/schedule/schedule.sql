@@ -5,6 +5,7 @@ set local timezone = 'America/New_York';
 \ir ../support/frozen_clock.sql
 \ir ../support/notify.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
 select plan(66);
 select create_queue('q', keep_done => '0'), create_queue('other', keep_done => '0');
 

@@ -39,15 +39,22 @@ begin
 end
 $$;
 
--- Returns the id of the newest job with a payload.
-create function pg_temp.id(payload text) returns bigint language sql as $$
-  select max(j.job_id) from all_jobs j where j.payload = to_jsonb(id.payload)
+-- Returns the id of the newest job with a payload. Planning a query on all_jobs takes much longer
+-- than running it, so this function and the next use PL/pgSQL, which keeps the plan.
+create function pg_temp.id(payload text) returns bigint
+language plpgsql set plan_cache_mode = force_generic_plan as $$
+begin
+  return (select max(j.job_id) from all_jobs j where j.payload = to_jsonb(id.payload));
+end
 $$;
 
 -- Lists all jobs as payload:state.
-create function pg_temp.states() returns text language sql as $$
-  select coalesce(string_agg(concat(payload #>> '{}', ':', state), ' ' order by job_id), '')
-  from all_jobs
+create function pg_temp.states() returns text language plpgsql as $$
+begin
+  return (
+    select coalesce(string_agg(concat(payload #>> '{}', ':', state), ' ' order by job_id), '')
+    from all_jobs);
+end
 $$;
 
 -- Sweeps and returns the nonzero counts by task.
@@ -73,5 +80,18 @@ begin
 exception when others then
   get stacked diagnostics detail = pg_exception_detail;
   return concat_ws(': ', sqlstate || ' ' || sqlerrm, nullif(detail, ''));
+end
+$$;
+
+-- Runs a query, undoes its changes and returns its value. A test with many cases uses this so that
+-- sweeps need not visit the queues of the earlier ones.
+create function pg_temp.rolled_back(query text) returns text language plpgsql as $$
+declare
+  value text;
+begin
+  execute query into strict value;
+  raise sqlstate 'UNDO0';
+exception when sqlstate 'UNDO0' then
+  return value;
 end
 $$;

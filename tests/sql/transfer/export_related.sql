@@ -4,6 +4,7 @@ set local search_path = pgq_sql, tap, public;
 set local client_min_messages = error;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
 select plan(26);
 
 select create_queue('letters'), create_queue('refunds'), create_queue('gone');
