@@ -3,6 +3,8 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
+\ir ../support/no_history_sweep.sql
 select plan(48);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
@@ -53,31 +55,38 @@ create function pg_temp.blame(name text) returns text language sql as $$
   where subject = format('queue "%s"', name) and finding like 'job% keep%'
 $$;
 
-select is(pg_temp.after(events), expected, events)
+-- refunded_stops.sql tests the real limit.
+create or replace function _max_refunded_stops() returns integer language sql immutable return 6;
+
+select is(pg_temp.rolled_back(format('select pg_temp.after(%L)', events)), expected, events)
 from (values
-  ('dddddd', 'ready attempt 0 crashes 0 limit none'),
   ('dc', 'ready attempt 1 crashes 1 limit none'),
   ('dcd', 'ready attempt 1 crashes 1 limit none'),
   ('cdc', 'ready attempt 2 crashes 2 limit 4'),
-  ('ccdd', 'ready attempt 2 crashes 2 limit 4'),
   ('ccdc', 'ready attempt 3 crashes 3 limit 1'),
   ('cccd', 'ready attempt 3 crashes 3 limit 1'),
-  ('cdcdcdc', 'dead attempt 4 crashes 0 limit none'),
-  (repeat('d', 20), 'ready attempt 0 crashes 0 limit none'),
-  (repeat('d', 25), 'ready attempt 5 crashes 0 limit none'),
-  (repeat('d', 20) || 'cdd', 'ready attempt 1 crashes 1 limit none')
+  (repeat('d', 6), 'ready attempt 0 crashes 0 limit none'),
+  (repeat('d', 11), 'ready attempt 5 crashes 0 limit none'),
+  (repeat('d', 6) || 'cdd', 'ready attempt 1 crashes 1 limit none')
+) v (events, expected);
+-- The next assertions need the queues of these cases.
+select is(pg_temp.after(events), expected, events)
+from (values
+  ('ddddd', 'ready attempt 0 crashes 0 limit none'),
+  ('ccdd', 'ready attempt 2 crashes 2 limit 4'),
+  ('cdcdcdc', 'dead attempt 4 crashes 0 limit none')
 ) v (events, expected);
 select is((select last_error from all_jobs where queue = 'cdcdcdc'),
   'max_crashes reached: the job crashed 4 times in a row', 'only the crashes are counted');
-select is(pg_temp.blame('dddddd'), null, 'doctor does not blame a job for deployments');
-select is_empty($$select from job_errors where queue = 'dddddd'$$,
+select is(pg_temp.blame('ddddd'), null, 'doctor does not blame a job for deployments');
+select is_empty($$select from job_errors where queue = 'ddddd'$$,
   'and they record no error');
 select pg_temp.take('ccdd'), pg_temp.announce('ccdd');
 select retry(job_id, token, 'boom') from jobs where queue = 'ccdd';
 select is(pg_temp.blame('ccdd'), 'jobs keep failing', 'a failure during a shutdown counts');
 
 select create_queue('cause', max_attempts => 2), enqueue('cause');
-select pg_temp.expire('cause', repeat('d', 22));
+select pg_temp.expire('cause', repeat('d', 8));
 select is(pg_temp.described('cause'), 'dead attempt 2 crashes 0 limit none',
   'a job that always makes its worker stop still ends');
 

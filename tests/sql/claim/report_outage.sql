@@ -3,6 +3,8 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
+\ir ../support/no_history_sweep.sql
 select plan(45);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
@@ -36,30 +38,31 @@ end
 $$;
 
 -- Describes the job of a queue: its state, attempt, crashes and limit as a suspect.
-create function pg_temp.described(name text) returns text language sql as $$
-  select format('%s attempt %s crashes %s limit %s', a.state, a.attempt,
-    coalesce(c.crashes, 0), coalesce(s.max_held::text, 'none'))
-  from all_jobs a
-  left join job j on j.id = a.job_id
-  left join crash_count c on c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)
-  left join suspect s on s.job_id = j.id and s.attempt = j.attempt
-  where a.queue = name
+create function pg_temp.described(name text) returns text
+language plpgsql set plan_cache_mode = force_generic_plan as $$
+begin
+  return (
+    select format('%s attempt %s crashes %s limit %s', a.state, a.attempt,
+      coalesce(c.crashes, 0), coalesce(s.max_held::text, 'none'))
+    from all_jobs a
+    left join job j on j.id = a.job_id
+    left join crash_count c on c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)
+    left join suspect s on s.job_id = j.id and s.attempt = j.attempt
+    where a.queue = name);
+end
 $$;
 
 create function pg_temp.after(events text, moment text) returns text language plpgsql as $$
-declare
-  described text;
 begin
   perform create_queue('q', max_attempts => 42, options => '{"max_crashes": 5}',
     max_running => case when moment = 'revoked' then 8 end);
   perform enqueue('q'), pg_temp.expire('q', events, moment);
-  described := pg_temp.described('q');
-  perform drop_queue('q', force => true);
-  return described;
+  return pg_temp.described('q');
 end
 $$;
 
-select is(pg_temp.after(events, moment), expected, events || ', ' || moment)
+select is(pg_temp.rolled_back(format('select pg_temp.after(%L, %L)', events, moment)), expected,
+  events || ', ' || moment)
 from unnest('{expired,recovered,revoked,claimed}'::text[]) moment, (values
   ('oooooooo', 'running attempt 9 crashes 0 limit none'),
   ('oc', 'running attempt 3 crashes 1 limit none'),
@@ -73,6 +76,7 @@ from unnest('{expired,recovered,revoked,claimed}'::text[]) moment, (values
 ) v (events, expected);
 select is(pg_temp.after('cccco', 'expired'), 'running attempt 6 crashes 4 limit 1',
   'a report before the recovery also saves a job that is one crash short of the limit');
+select drop_queue('q', force => true);
 
 -- Lets the leases of a queue expire, and reports them after their recovery.
 create function pg_temp.outage(name text) returns void language plpgsql as $$

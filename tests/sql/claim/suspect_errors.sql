@@ -3,6 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_history_sweep.sql
 select plan(9);
 
 -- Runs one attempt of six new jobs for each step, and returns how many of them one worker then gets.

@@ -33,36 +33,6 @@ begin
 end
 $$;
 
-select create_queue('outbox');
-select is(pg_temp.runs(pg_temp.queue_with(cause, policy), call), 'new',
-  concat_ws(', ', cause, policy, way))
-from unnest('{expired,expired lease,last lease}'::text[]) cause,
-  unnest('{standard,short,singleton,stately,exclusive}'::text[]) policy,
-  (values
-    ('enqueue', $$ select enqueue($1, '"new"', dedup_key => 'k') $$),
-    ('external id', $$
-      select enqueue($1, '"new"', dedup_key => 'k', options => '{"external_id": "x"}') $$),
-    ('batch', $$ select enqueue_many($1, array['"new"'::jsonb], dedup_keys => '{k}') $$),
-    ('tree', $$
-      select enqueue_tree(jsonb_build_object('queue', $1, 'payload', 'new', 'dedup_key', 'k')) $$),
-    ('publish', $$ select subscribe($1, $1), publish($1, '"new"', dedup_key => 'k') $$),
-    ('outbox', $$
-      select deliver_outbox($1, array_agg(p.payload))
-      from enqueue_outbox('outbox', $1, '"new"', options => '{"dedup_key": "k"}') sent,
-        pop('outbox', (sent > 0)::integer) p $$),
-    ('schedule', $$
-      select schedule($1, $1, cron => '0 0 29 2 *', payload => '"new"', dedup_key => 'k'),
-        run_schedule($1) $$)
-  ) w (way, call);
-
-select is(
-  pg_temp.runs(pg_temp.queue_with(cause, 'exclusive'), format(
-    $$ select enqueue($1, '"new"', dedup_key => 'k', %s) $$, arguments)),
-  'new', concat_ws(', ', cause, arguments))
-from unnest('{expired,expired lease,last lease}'::text[]) cause,
-  unnest(array['dedup_mode => ''replace''', 'dedup_mode => ''debounce'', dedup_for => ''0''',
-    'dedup_for => ''1 h''']) arguments;
-
 -- A job that expires before its retry holds no key, unlike one that a signal can wake.
 select create_queue('late', expires_in => '1 min');
 select enqueue('late', dedup_key => k) from unnest('{soon,late,waiting}'::text[]) k;
@@ -158,6 +128,37 @@ select is((_fire_due_schedules(10)).enqueued, 1::bigint, 'the next tick, before 
 select count(*) from claim('ticks', 'w', visibility_timeout => '1 h');
 select pg_temp.pass('1 min');
 select is((_fire_due_schedules(10)).enqueued, 0::bigint, 'a running job blocks past expires_at');
+
+-- These cases come last, so that the sweep above need not visit their queues.
+select create_queue('outbox');
+select is(pg_temp.runs(pg_temp.queue_with(cause, policy), call), 'new',
+  concat_ws(', ', cause, policy, way))
+from unnest('{expired,expired lease,last lease}'::text[]) cause,
+  unnest('{standard,short,singleton,stately,exclusive}'::text[]) policy,
+  (values
+    ('enqueue', $$ select enqueue($1, '"new"', dedup_key => 'k') $$),
+    ('external id', $$
+      select enqueue($1, '"new"', dedup_key => 'k', options => '{"external_id": "x"}') $$),
+    ('batch', $$ select enqueue_many($1, array['"new"'::jsonb], dedup_keys => '{k}') $$),
+    ('tree', $$
+      select enqueue_tree(jsonb_build_object('queue', $1, 'payload', 'new', 'dedup_key', 'k')) $$),
+    ('publish', $$ select subscribe($1, $1), publish($1, '"new"', dedup_key => 'k') $$),
+    ('outbox', $$
+      select deliver_outbox($1, array_agg(p.payload))
+      from enqueue_outbox('outbox', $1, '"new"', options => '{"dedup_key": "k"}') sent,
+        pop('outbox', (sent > 0)::integer) p $$),
+    ('schedule', $$
+      select schedule($1, $1, cron => '0 0 29 2 *', payload => '"new"', dedup_key => 'k'),
+        run_schedule($1) $$)
+  ) w (way, call);
+
+select is(
+  pg_temp.runs(pg_temp.queue_with(cause, 'exclusive'), format(
+    $$ select enqueue($1, '"new"', dedup_key => 'k', %s) $$, arguments)),
+  'new', concat_ws(', ', cause, arguments))
+from unnest('{expired,expired lease,last lease}'::text[]) cause,
+  unnest(array['dedup_mode => ''replace''', 'dedup_mode => ''debounce'', dedup_for => ''0''',
+    'dedup_for => ''1 h''']) arguments;
 
 select * from finish();
 rollback;

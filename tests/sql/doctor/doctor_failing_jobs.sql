@@ -3,6 +3,8 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
+\ir ../support/no_history_sweep.sql
 select plan(45);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
@@ -87,9 +89,9 @@ select pg_temp.settle('ack', 'a');
 select ok(not pg_temp.found(), 'until it succeeds');
 
 select pg_temp.fresh(), pg_temp.fail_runs(3, '5 min');
-select count(enqueue('q')) from generate_series(1, 300);
+select count(*) from enqueue_many('q', array_fill('1'::jsonb, '{300}'));
 select pg_temp.pass('1 min');
-select count(enqueue('q')) from generate_series(1, 300);
+select count(*) from enqueue_many('q', array_fill('1'::jsonb, '{300}'));
 select ok(pg_temp.found(), 'a job is found in the middle of a backlog');
 
 select pg_temp.fresh(), pg_temp.fail_runs(3, '5 min'), dead_letter_job(pg_temp.id('a'));
