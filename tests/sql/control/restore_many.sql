@@ -3,6 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_history_sweep.sql
 select plan(15);
 
 -- Restores the cancelled jobs of "q", and lists the outcomes as payload:outcome.
@@ -15,7 +16,7 @@ $$;
 -- Lets the claims and sweeps of "r" handle all its dependents.
 create function pg_temp.maintain() returns void language plpgsql as $$
 begin
-  for seconds in 1..30 loop
+  for seconds in 1..15 loop
     perform set_config('test.ahead', (_now() - clock_timestamp() + '2 s')::text, true);
     perform claim('r', 'w', 1000), sweep();
   end loop;
@@ -64,18 +65,19 @@ select is(pg_temp.restore(false), 'p:restored, child:restored', 'a child returns
 select is(pg_temp.states(), 'p:waiting child:ready', 'which waits for it');
 select purge_queue('q'), purge_history('q');
 
--- Many dependents
+-- More dependents than one batch. dependencies/many_dependents.sql tests the real size.
+create or replace function _unpark_batch() returns integer language sql immutable return 40;
 select enqueue('q', '"root"');
 select count(*) from enqueue_many(
-  'r', array_fill('"d"'::jsonb, '{1250}'), depends_on => array[pg_temp.id('root')]);
+  'r', array_fill('"d"'::jsonb, '{50}'), depends_on => array[pg_temp.id('root')]);
 select dead_letter_job(pg_temp.id('root'));
 select pg_temp.maintain();
 select is((select count(*) from jobs), 0::bigint, 'a death cancels every dependent');
 select count(*) from redrive(queue => 'q');
-select cmp_ok((select count(*) from jobs where queue = 'r'), '<', 1250::bigint,
+select cmp_ok((select count(*) from jobs where queue = 'r'), '<', 50::bigint,
   'a redrive leaves some of them to maintenance');
 select pg_temp.maintain();
-select is((select count(*) from jobs where state = 'waiting'), 1250::bigint,
+select is((select count(*) from jobs where state = 'waiting'), 50::bigint,
   'which restores the others');
 select is_empty('table passed_over', 'and leaves no deferred work');
 

@@ -3,6 +3,8 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
+\ir ../support/no_catalog_checks.sql
+\ir ../support/constants.sql
 select plan(48);
 
 create function pg_temp.later(span interval) returns void language sql as $$
@@ -113,13 +115,15 @@ select is(pg_temp.found('daily'), null, 'the jobs of one long interval are no ba
 select pg_temp.fill('daily', 'd', 1);
 select is(pg_temp.found('daily'), 'group backlog', 'more jobs are');
 
+-- large_group_backlog.sql tests the real bound.
+select pg_temp.set_constant('_group_findings', 'max_counted', 100);
 select create_queue('fast'), set_group_limits('fast', 'f', rate_limit => 10);
-select pg_temp.fill('fast', 'f', 10001);
+select pg_temp.fill('fast', 'f', 101);
 select is(pg_temp.found('fast'), null, 'doctor stops counting below the jobs of an hour');
 select pg_temp.later('61 minutes');
 select alike(
   (select detail from doctor() where finding = 'group backlog' and subject = 'queue "fast"'),
-  'group "f" has 10000 or more jobs waiting %', 'the age of the first job then decides');
+  'group "f" has 100 or more jobs waiting %', 'the age of the first job then decides');
 
 -- Own numbers of slots.
 select create_queue('slots', group_limit => 2), pg_temp.put_group('s1 s2 s3 s4', 's', 'slots');
@@ -134,7 +138,8 @@ select is(pg_temp.why('s4'), 'backlog', 'the group has unlimited slots');
 
 -- Paused groups without jobs hide nothing.
 select create_queue('many');
-select count(pause_group('many', 'g' || i)) from generate_series(1, 10000) i;
+insert into group_setting (queue_id, group_key, paused_until)
+select q.id, 'g' || i, 'infinity' from _find_queue('many') q, generate_series(1, 10000) i;
 select pg_temp.put_group('m1', 'g9998', 'many'), pg_temp.put_group('m2', 'g9999', 'many');
 select pg_temp.take('many'), pg_temp.later('6 minutes');
 select alike(

@@ -1,33 +1,11 @@
--- A group with several slots is a tenant.
+-- A group with several slots is a tenant. tenant_backlogs.sql repeats some cases with more jobs
+-- than one claim parks.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(60);
-
-create function pg_temp.put(payloads text, key text, priority integer default 0)
-returns void language sql as $$
-  select enqueue('q', to_jsonb(p), priority, group_key => key) from string_to_table(payloads, ' ') p
-$$;
-create function pg_temp.backlog(n integer, key text, priority integer default 0)
-returns void language sql as $$
-  select enqueue_many('q', array_fill(to_jsonb(key), array[n]),
-    array_fill(priority, array[n]), group_keys => array_fill(key, array[n]))
-$$;
-create function pg_temp.pass(seconds numeric) returns void language sql as $$
-  select set_config('test.ahead', (_now() - now() + seconds * interval '1 s')::text, true)
-$$;
-create function pg_temp.restart(group_order text, options jsonb default '{}')
-returns void language sql as $$
-  select drop_queue(q.queue, force => true) from queues q;
-  select pg_temp.pass(10);
-  select create_queue('q', group_limit => 2, visibility_timeout => '1 day', retry_delay => '1 h',
-    retry_jitter => '[1,1]', options => options || jsonb_build_object('group_order', group_order));
-$$;
--- Claims until the waiting jobs are parked, and returns the jobs that start meanwhile.
-create function pg_temp.park() returns text language sql as $$
-  select coalesce(string_agg(nullif(pg_temp.take(), ''), ' '), '') from generate_series(1, 10)
-$$;
+\ir ../support/tenants.sql
+select plan(59);
 
 create function pg_temp.cases(o text) returns setof text language plpgsql as $$
 begin
@@ -63,7 +41,7 @@ begin
   perform pg_temp.put('e', 't', 1);
   return next is(pg_temp.take(), 'e d', o || ': queued jobs start by priority');
 
-  perform pg_temp.restart(o), pg_temp.put('a b', 't'), pg_temp.backlog(1500, 't'), pg_temp.park();
+  perform pg_temp.restart(o), pg_temp.put('a b', 't'), pg_temp.backlog(15, 't'), pg_temp.park();
   return next is((select count(*) from parked_rank p join job j on j.id = p.job_id), 0::bigint,
     o || ': one priority needs no hints');
   perform pg_temp.put('c', 't', 1), pg_temp.put('d', 't', 2), pg_temp.put('e', 't'), pg_temp.park();
@@ -99,7 +77,7 @@ begin
     o || ': a hint lets no job pass an older one of its priority');
 
   perform pg_temp.restart(o, '{"group_rate_limit": 1}'), pg_temp.put('a', 't', -1);
-  perform pg_temp.backlog(1500, 't', -1), pg_temp.park(), pg_temp.settle('ack', 'a');
+  perform pg_temp.backlog(15, 't', -1), pg_temp.park(), pg_temp.settle('ack', 'a');
   perform pg_temp.put('b', 't', 1), pg_temp.park(), pg_temp.pass(1), pg_temp.put('c', 'u');
   return next is(pg_temp.take(n => 1), 'b', o || ': an urgent job is next when a rate allows one');
 
@@ -146,11 +124,6 @@ select pg_temp.restart('round_robin'), pg_temp.backlog(1200, 't'), pg_temp.backl
 select pg_temp.pass(1), pg_temp.put('a b', 'u'), pg_temp.pass(1);
 select is(array_agg(p.payload #>> '{}' order by i), '{a,b}', 'its urgent jobs keep their order')
 from generate_series(1, 4) i, pop('q', 1 + 0 * i) p where p.group_key = 'u';
-
-select pg_temp.restart('fifo'), pg_temp.backlog(2500, 't'), pg_temp.park();
-select alter_queue('q', group_limit => unlimited());
-select is(count(*), 2498::bigint, 'claims alone start all jobs when the limit is lifted')
-from generate_series(1, 10) i, pg_temp.pass(2 + 0 * i) t, claim('q', 'w', 1000 + 0 * i) c;
 
 -- On a running clock, a released job is due slightly before the release ends.
 \ir ../support/clock.sql

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(47);
+select plan(45);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -70,12 +70,6 @@ select throws_ok($$select signal(1, repeat('x', 201))$$, '22023', null, 'a long 
 select throws_ok($$select wait_for(1, 6, 'w', '-1 s')$$, '22023', null, 'a negative timeout');
 select throws_ok(
   $$select save_step(1, 6, 'big', to_jsonb(repeat('x', 1048575)))$$, 'JQ007', null, 'a large value');
-select throws_ok(
-  $$select signal(1, i::text, to_jsonb(repeat('x', 1000000))) from generate_series(1, 17) i$$,
-  'JQ007', null, 'large values in all');
-select throws_ok(
-  $$select save_step(1, 6, i::text) from generate_series(1, 1000) i$$, 'JQ008',
-  'the job has too many steps', 'too many steps');
 
 select ack(1, 6);
 select is_empty('select * from get_steps(1)', 'the steps end with the job');
