@@ -115,8 +115,8 @@ select is(pg_temp.claimed('{c}'), 3::bigint, 'behind suspects');
 select create_queue('d', max_running => 50), pg_temp.suspects('d', 30), pg_temp.large('d');
 select is(pg_temp.claimed('{d}'), 3::bigint, 'under a limit');
 select create_queue('e'), enqueue('other', '"third"');
-select enqueue('e', depends_on => array[pg_temp.id('first'), pg_temp.id('third')])
-from generate_series(1, 30);
+select count(*) from enqueue_many('e', array_fill('1'::jsonb, '{30}'),
+  depends_on => array[pg_temp.id('first'), pg_temp.id('third')]);
 select pg_temp.large('e', depends_on => array[pg_temp.id('third')]);
 select pop('other');
 select is(pg_temp.claimed('{e}'), 3::bigint, 'and behind unevaluated jobs');

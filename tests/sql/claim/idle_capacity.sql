@@ -43,7 +43,8 @@ select is(pg_temp.claimed('{groups}', '[2]'), 'has rate:groups:1 claimed:groups:
   'the rate of all groups prevents it');
 select alter_queue('groups', options => jsonb_build_object('group_rate_limit', unlimited()));
 select is(pg_temp.claimed('{groups}', '[2]'), 'claimed:groups:5', 'until it is unlimited');
-select count(set_group_limits('groups', i::text, group_limit => 2)) from generate_series(1, 1000) i;
+insert into group_setting (queue_id, group_key, group_limit)
+select q.id, i::text, 2 from _find_queue('groups') q, generate_series(1, 1000) i;
 select is(pg_temp.claimed('{groups}', '[2]'), 'has rate:groups:1 claimed:groups:2',
   'a rate may be among more groups than a claim examines');
 

@@ -8,7 +8,7 @@ select plan(4);
 select create_queue('q'), create_queue('first');
 select job_id as first from enqueue('first', '"first"') \gset
 select count(*)
-from generate_series(1, 1010) i, enqueue('q', to_jsonb(i), depends_on => array[:first]);
+from enqueue_many('q', array_fill('1'::jsonb, '{1010}'), depends_on => array[:first]);
 select is(string_agg(pg_temp.take('q', 2000), ''), '', 'no dependent runs before its dependency')
 from generate_series(1, 3);
 

@@ -166,8 +166,10 @@ create role pgq_test_group_producer;
 create role pgq_test_group_worker;
 create role pgq_test_group_observer;
 create role pgq_test_group_admin;
-select grant_access('pgq_test_group_' || c, c)
-from unnest('{producer,worker,observer,admin}'::text[]) c;
+-- A call of grant_access is slow, and also applies the other recorded capabilities.
+insert into access_grant (role, capability)
+select 'pgq_test_group_' || c, c from unnest('{producer,worker,observer}'::text[]) c;
+select grant_access('pgq_test_group_admin', 'admin');
 select is(pg_temp.state_as('pgq_test_group_' || c, call),
   case when c = any (allowed) then 'accepted' else '42501' end, c || ': ' || call)
 from unnest('{producer,worker,observer,admin}'::text[]) c,

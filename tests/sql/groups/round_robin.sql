@@ -88,7 +88,9 @@ select enqueue('q', '"b1"', group_key => 'b', depends_on => array[pg_temp.id('a1
 select is(pg_temp.run(), 'a1 b1 a2 a3', 'a dependent job joins the round when it may run');
 
 select pg_temp.fresh('b1 b2 b3 a1');
-select count(enqueue('q', group_key => 'z' || i, delay => '1 day')) from generate_series(1, 600) i;
+select count(*) from enqueue_many('q', array_fill('1'::jsonb, '{600}'),
+  delays => array_fill(interval '1 day', '{600}'),
+  group_keys => array(select 'z' || generate_series(1, 600)));
 select is(pg_temp.run(4), 'b1 b2 a1 b3', 'the search continues after 500 inactive groups');
 
 select pg_temp.fresh(repeat('a ', 300) || 'b1');

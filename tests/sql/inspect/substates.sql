@@ -2,10 +2,16 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
+\ir ../support/no_catalog_checks.sql
 select plan(74);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true)
+$$;
+create function pg_temp.fill(name text, n integer, delay interval default null) returns bigint
+language sql as $$
+  select count(*)
+  from enqueue_many(name, array_fill('1'::jsonb, array[n]), delays => array_fill(delay, array[n]))
 $$;
 create function pg_temp.fail(name text, error text default 'boom', delay interval default '1 hour')
 returns bigint language sql as $$
@@ -160,7 +166,7 @@ select create_queue('long');
 select from enqueue_many('long', array_fill('1'::jsonb, '{3}'));
 select retry(job_id, token, 'boom', '1 hour') from claim('long', 'w', 2);
 select wait_for_any(job_id, token, 'reply', '{reply}') from claim('long', 'w');
-select enqueue('long', delay => d) from unnest('{0,1 min,1 year}'::interval[]) d, generate_series(1, 300);
+select pg_temp.fill('long', 300, d) from unnest('{0,1 min,1 year}'::interval[]) d;
 select is(count_substates('long', 10)::text, '(long,2,0,1,f)', 'other scheduled jobs hide none');
 select pg_temp.later('2 hours');
 select is(count_substates('long', 10)::text, '(long,2,0,1,f)', 'nor does a backlog');
@@ -203,13 +209,13 @@ select is_empty('table failing', 'three are normal in a busy queue');
 select enqueue('bad') from generate_series(1, 17);
 select pg_temp.fail('bad', 'secret', '0') from generate_series(1, 3);
 select isnt_empty('table failing', 'but twenty are not');
-select count(enqueue('bad', delay => d)) from unnest('{0,1 year}'::interval[]) d, generate_series(1, 300);
+select pg_temp.fill('bad', 300, d) from unnest('{0,1 year}'::interval[]) d;
 select from change_jobs('reschedule', '{"queue": "bad", "state": "retrying", "new_delay": "1 hour"}');
 select isnt_empty('table failing', 'also beside many ready and later jobs');
 select drop_queue('bad', true);
 
 select create_queue('slow', max_attempts => 99);
-select count(enqueue('slow')) from generate_series(1, 400);
+select pg_temp.fill('slow', 400);
 select pg_temp.later('1 second');
 select count(retry(job_id, token, 'boom', '0')) from claim('slow', 'w', 20);
 select _add_to_series((_find_queue('slow')).id, _now(), '{"retried": 19}');

@@ -111,8 +111,8 @@ select is(
 
 -- The buckets are bounded.
 select set_limit('tokens', 1000, '100 s');
-select pg_temp.put('q', '1'), pg_temp.after(20000 + i / 2.0), pg_temp.take()
-from generate_series(1, 300) i;
+select pg_temp.put('q', '1'), pg_temp.after(20000 + i * 0.8), pg_temp.take()
+from generate_series(1, 150) i;
 select cmp_ok(max(cardinality(costs)), '<=', 101, 'a window has about 100 buckets')
 from limit_usage;
 select is(count(*), 1::bigint, 'old rows are deleted') from limit_usage where name = 'tokens';

@@ -152,7 +152,8 @@ select is_empty(
     select spelling, day
     from pg_timezone_names, unnest('{2024-01-15, 2024-07-15}'::date[]) day,
       pg_temp.noon(day, name) noon, unnest(array[name, lower(name), upper(name)]) spelling
-    where noon is distinct from (
+    -- Some systems have a copy of every zone under posix/.
+    where (name !~ '^posix/' or name = 'posix/Europe/Berlin') and noon is distinct from (
       select run_at
       from next_runs('0 12 * * *', timezone => spelling, n => 1, after => noon - interval '3 h'))
   $$,
