@@ -68,10 +68,25 @@ def shows(expected, output):
 
 
 def set_clock(conn, base, seconds):
-    conn.execute(
-        "create or replace function pgq_sql._now() returns timestamptz language sql"
-        f" return {base} + interval '{seconds:.3f} s'"
-    )
+    """Make the queue's time the SQL expression `base` plus some seconds.
+
+    This is much cheaper in a database from `support.integrations.clock`, where `base` must be
+    "clock_timestamp()" or a constant.
+    """
+    offset = f"interval '{seconds:.3f} s'"
+    if not conn.execute("select from pg_namespace where nspname = 'test_clock'").rowcount:
+        conn.execute(
+            "create or replace function pgq_sql._now() returns timestamptz language sql"
+            f" return {base} + {offset}"
+        )
+    elif base == "clock_timestamp()":
+        conn.execute(f"""
+            select setval('test_clock.ahead', (1e6 * extract(epoch from {offset}))::bigint),
+              setval('test_clock.stopped_at', 1, false)""")
+    else:
+        assert base.startswith("timestamptz '")
+        microseconds = f"(1e6 * extract(epoch from {base} + {offset}))::bigint"
+        conn.execute(f"select setval('test_clock.stopped_at', {microseconds})")
 
 
 def run_statement(conn, statement, expected):

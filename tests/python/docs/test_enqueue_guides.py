@@ -11,7 +11,14 @@ from sqlalchemy.orm import Session
 from pgq_sql.testing import drain, drain_on_wait
 from support.pages import code, create_queues, run_sql, set_clock
 
+pytest_plugins = ["support.integrations.clock"]
+
 CHAIN = code("docs/howto/trees.md#Chains of jobs", "python")
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 @pytest.fixture

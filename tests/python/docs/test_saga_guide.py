@@ -1,6 +1,7 @@
 """The sagas of the guides ship or refund each order, despite crashes and redrives."""
 
 from datetime import timedelta
+from itertools import product
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -11,7 +12,20 @@ from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain
 from support.pages import code, set_clock
 
+pytest_plugins = ["support.integrations.clock"]
+
 POINTS = ("before", "after effect", "after save")
+CRASHES = list(product(["charge", "ship", "refund"], POINTS, [0, 19, 20]))
+"""The step and the point at which the task crashes, and how often shipping fails."""
+CRASHES_IN_CI = {
+    ("charge", "after effect", 19),
+    ("charge", "after save", 20),
+    ("charge", "before", 0),
+    ("refund", "after save", 0),
+    ("refund", "before", 20),
+    ("ship", "after effect", 0),
+    ("ship", "after save", 19),
+}
 COMPENSATING_PARENT = """
 from pgq_sql import DeadLetter
 
@@ -28,10 +42,15 @@ def fulfil(order_id: int) -> None:
 """
 
 
-@pytest.mark.parametrize("outage", [0, 19, 20])
-@pytest.mark.parametrize("point", POINTS)
-@pytest.mark.parametrize("step", ["charge", "ship", "refund"])
-@pytest.mark.sample(4)
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
+
+
+@pytest.mark.parametrize(
+    ("step", "point", "outage"),
+    [pytest.param(*one, marks=() if one in CRASHES_IN_CI else pytest.mark.lab) for one in CRASHES],
+)
 def test_an_order_is_never_both_refunded_and_shipped(
     client, conn, monkeypatch, step, point, outage
 ):

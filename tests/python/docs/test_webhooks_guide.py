@@ -4,7 +4,6 @@ import importlib
 import json
 import logging
 import shlex
-import subprocess
 import sys
 
 import httpx2
@@ -13,7 +12,10 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql.testing import drain
+from support.install.install_methods import pgq
 from support.pages import code, queue_is_empty, set_clock, write_files
+
+pytest_plugins = ["support.integrations.clock"]
 
 PAGE = "docs/howto/webhooks.md"
 QUEUES = ["default", "webhooks.*"]
@@ -38,6 +40,11 @@ class Receivers:
 
     def events_of(self, endpoint):
         return [event for receiver, event in self.requests if receiver == endpoint]
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 @pytest.fixture
@@ -177,23 +184,19 @@ def test_no_transaction_is_open_during_a_request(app, conn, receivers):
 
 
 def test_the_commands_work_with_the_capabilities_that_the_page_names(
-    app, conn, role, tmp_path, monkeypatch
+    app, conn, database, role, tmp_path
 ):
-    migrate, worker = (
-        [sys.executable, "-m", "pgq_sql", *shlex.split(line)[1:]]
-        for line in code(PAGE, "sh").splitlines()
-    )
+    migrate, worker = (shlex.split(line)[1:] for line in code(PAGE, "sh").splitlines())
     # A URL without a scheme fails before any request.
     conn.execute("update endpoints set url = ''; grant select, update on endpoints to public")
     app.tasks.get_client().alter_queue("webhooks.1", max_attempts=1)
     send(app, conn, tenant=1, endpoint=1, events=2)
 
-    subprocess.run(migrate, cwd=tmp_path, timeout=60, check=True)
+    pgq(database, *migrate, cwd=tmp_path)
     dsn = role()
     grant = "select pgq_sql.grant_access(%s, %s)"
     conn.execute(grant, [conninfo_to_dict(dsn)["user"], "worker"])
-    monkeypatch.setenv("PGQ_DSN", dsn)
-    subprocess.run([*worker, "--until-idle"], cwd=tmp_path, timeout=60, check=True)
+    pgq(dsn, *worker, "--until-idle", cwd=tmp_path)
 
     assert conn.execute("select id from endpoints where not enabled").fetchall() == [(1,)]
     assert states(conn, endpoint=1) == ["dead", "waiting"]

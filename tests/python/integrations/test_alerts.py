@@ -14,6 +14,8 @@ from pgq_sql.metrics import QueueMetrics, WorkerMetrics
 from support.pages import code, set_clock, text_of
 from support.postgres.servers import ROOT
 
+pytest_plugins = ["support.integrations.clock"]
+
 RULES = ROOT / "examples" / "prometheus" / "alerts.yml"
 CASES = Path(__file__).with_name("alerts_test.yml")
 GUIDE = "docs/howto/alerts.md"
@@ -27,6 +29,11 @@ def promtool(*arguments):
         pytest.skip("install promtool or set PGQ_TEST_PROMTOOL")
     done = subprocess.run([program, *arguments], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 def test_the_rules_pass_their_unit_tests():

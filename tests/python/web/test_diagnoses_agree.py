@@ -15,6 +15,8 @@ from pgq_sql.web import create_app
 from support.pages import set_clock
 from support.worker.workers import WAIT_TIMEOUT
 
+pytest_plugins = ["support.integrations.clock"]
+
 HOUR = timedelta(hours=1)
 
 
@@ -272,6 +274,23 @@ WAYS = {
     ),
     "dead_letter_job": Way(f"{JOB}; dead_letter_job(1)", "dead", "failed"),
 }
+WAYS_IN_CI = {
+    "busy workers",
+    "no worker, with a rate limit",
+    "silent worker",
+    "delay",
+    "signal",
+    "third failure",
+    "expired lease without a sweep",
+    "paused above max_backlog",
+    "named limit",
+    "paused group",
+    "children",
+    "cancelled by a dead dependency",
+    "last failure",
+    "AbandonLease",
+    "expiry",
+}
 
 
 def call(conn, calls):
@@ -306,8 +325,18 @@ def stage(way, conn, client):
     return way.job or last
 
 
-@pytest.mark.parametrize("way", WAYS.values(), ids=WAYS)
-@pytest.mark.sample(3)
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
+
+
+@pytest.mark.parametrize(
+    "way",
+    [
+        pytest.param(way, id=name, marks=() if name in WAYS_IN_CI else pytest.mark.lab)
+        for name, way in WAYS.items()
+    ],
+)
 def test_every_source_gives_the_same_account(way, conn, client, database, caplog):
     caplog.set_level(logging.WARNING)
     job_id = stage(way, conn, client)

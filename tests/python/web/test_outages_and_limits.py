@@ -8,6 +8,9 @@ import pytest
 from starlette.testclient import TestClient
 
 from pgq_sql.web import create_app
+from support.pages import set_clock
+
+pytest_plugins = ["support.integrations.clock"]
 
 HOUR = timedelta(hours=1)
 KINDS = pytest.mark.parametrize("kind", ["sequences", "tenants", "ungrouped"])
@@ -21,15 +24,10 @@ class Scene:
         self.counts = {"completed": 0, "retried": 0}
         conn.execute("set search_path = pgq_sql")
         client.alter_queue("q", visibility_timeout=HOUR)
-        # Replacing _now at each step would discard the plans of all functions.
-        conn.execute("""
-            create table public.test_clock as select interval '0' as ahead;
-            create or replace function _now() returns timestamptz language sql
-            return (select timestamptz '2100-01-01 00:00:45Z' + ahead from public.test_clock)
-        """)
+        self.at(0)
 
     def at(self, seconds):
-        self.conn.execute("update public.test_clock set ahead = %s", [timedelta(seconds=seconds)])
+        set_clock(self.conn, "timestamptz '2100-01-01 00:00:45Z'", seconds)
 
     def call(self, calls):
         for one in calls.split("; "):
@@ -76,6 +74,11 @@ class Scene:
         (stall,) = (one for one in self.client.stall_metrics() if one.kind == "outage")
         assert bool(stall.duration) == found
         return found
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 @pytest.fixture
@@ -144,7 +147,6 @@ def test_reported_failures_count_if_only_new_ones_can_be_examined(scene):
 
 
 @KINDS
-@pytest.mark.sample(3)
 def test_a_few_retries_after_the_work_is_done_raise_nothing(scene, kind):
     scene.use(kind)
     scene.add("good", 100)
@@ -155,7 +157,6 @@ def test_a_few_retries_after_the_work_is_done_raise_nothing(scene, kind):
 
 
 @KINDS
-@pytest.mark.sample(3)
 def test_one_poison_job_beside_successes_raises_nothing(scene, kind):
     scene.use(kind)
     scene.client.enqueue("q", "bad", group_key="poison" if scene.grouped else None)
@@ -243,7 +244,6 @@ LIMITS = {
 
 
 @pytest.mark.parametrize(("detail", "setup"), LIMITS.items())
-@pytest.mark.sample(3)
 def test_a_backlog_names_its_limit_also_between_two_claims(scene, page_of, detail, setup):
     scene.call(f"""{setup}; alter_queue('q', options => '{{"max_backlog": 1}}')""")
     assert scene.client.backlog_limits() == []

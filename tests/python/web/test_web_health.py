@@ -13,7 +13,14 @@ from pgq_sql.web import create_app
 from support.integrations.web import all_pages
 from support.pages import set_clock
 
+pytest_plugins = ["support.integrations.clock"]
+
 HOUR = timedelta(hours=1)
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 @pytest.fixture
@@ -78,7 +85,6 @@ def test_an_outage_shows_its_causes_first_and_every_finding(page, url, client, c
 
 @pytest.mark.parametrize(("jobs", "lease"), [(3, 30), (20, 30), (20, 3600)])
 @pytest.mark.parametrize("first_sweep", [35, 100, 1000])
-@pytest.mark.sample(4)
 def test_no_live_worker_lasts_until_a_worker_starts(client, conn, jobs, lease, first_sweep):
     client.enqueue_many("q", range(jobs))
     hold(client, 3, lease)

@@ -1,0 +1,44 @@
+"""A pytest plugin with a database whose clock `pages.set_clock` sets without replacing a function.
+
+Replacing `_now` discards the plans of all functions, and keeps later tests from using the database.
+A file of tests names this module in `pytest_plugins`, and overrides `database`.
+
+In this database, doctor also skips its checks of the catalog, which take most of a call's time.
+"""
+
+import psycopg
+import pytest
+
+from support.postgres.servers import ROOT
+
+NO_CATALOG_CHECKS = ROOT / "tests/sql/support/no_catalog_checks.sql"
+
+# Every transaction sees the current value of a sequence. Both values are in microseconds.
+INSTALL = """
+    create schema test_clock;
+    create sequence test_clock.stopped_at;
+    create sequence test_clock.ahead minvalue -9223372036854775808;
+    grant select on all sequences in schema test_clock to public;
+    create or replace function pgq_sql._now() returns timestamptz language sql
+    return coalesce(
+      timestamptz 'epoch' + pg_sequence_last_value('test_clock.stopped_at') * interval '1 us',
+      clock_timestamp() + coalesce(pg_sequence_last_value('test_clock.ahead'), 0) * interval '1 us'
+    )"""
+
+
+@pytest.fixture(scope="session")
+def template_with_settable_clock(server, template):
+    """The name of a database with the schema and this clock, which shows the real time at first."""
+    with server.database(template, prefix="pgq_template") as name:
+        with psycopg.connect(server.dsn(name, server.owner)) as conn:
+            conn.execute(INSTALL)
+            conn.execute("set search_path = pgq_sql")
+            conn.execute(NO_CATALOG_CHECKS.read_bytes())
+        yield name
+
+
+@pytest.fixture
+def database_with_settable_clock(clone, template_with_settable_clock):
+    """Like `database`, with this clock."""
+    with clone(template_with_settable_clock) as dsn:
+        yield dsn
