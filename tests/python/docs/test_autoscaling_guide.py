@@ -4,12 +4,16 @@ import re
 
 import pytest
 
+from support.integrations.grants import granted_template
 from support.pages import code, set_clock, text_of
 from support.postgres.sql import scalar
 from support.schema.cost import buffers
 
+pytest_plugins = ["support.integrations.clock"]
+
 SECTION = "docs/howto/autoscaling.md#Autoscaling"
 QUERY = code(SECTION, "sql")
+CAPABILITY = re.search(r"`(\w+)` capability", text_of(SECTION))[1]
 
 JOB = "select enqueue('mails');"
 CLAIM = "select claim('mails', 'w', visibility_timeout => '1 h');"
@@ -64,11 +68,23 @@ STATES = {
 }
 
 
+@pytest.fixture(scope="module")
+def granted(server, template_with_settable_clock):
+    with granted_template(server, template_with_settable_clock, CAPABILITY) as granted:
+        yield granted
+
+
 @pytest.fixture
-def autoscaler(conn, as_role):
+def database(clone, granted):
+    with clone(granted.template) as dsn:
+        yield dsn
+
+
+@pytest.fixture
+def autoscaler(conn, connect, database, granted):
     conn.execute("set search_path = pgq_sql")
     conn.execute("select create_queue('mails')")
-    return as_role(re.search(r"`(\w+)` capability", text_of(SECTION))[1])
+    return connect(granted.dsn(database))
 
 
 def two_hours_ago(conn, statements):

@@ -16,6 +16,7 @@ from psycopg.types.json import Jsonb
 
 from support.install.programs import require
 from support.install.releases import MAIN, tree, versions
+from support.integrations.grants import granted_template
 from support.postgres.servers import ROOT, wait_until
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine, wrap
@@ -97,13 +98,23 @@ class Receipts:
         return self.conn.execute("select state, attempt from all_jobs order by job_id").fetchall()
 
 
+@pytest.fixture(scope="module")
+def granted(server, template):
+    with granted_template(server, template, "worker") as granted:
+        yield granted
+
+
 @pytest.fixture
-def receipts(command, conn, role, tmp_path):
-    dsn = role()
+def database(clone, granted):
+    with clone(granted.template) as dsn:
+        yield dsn
+
+
+@pytest.fixture
+def receipts(command, conn, database, granted, tmp_path):
     conn.execute("set search_path = pgq_sql")
-    conn.execute("select grant_access(%s, 'worker')", [conninfo_to_dict(dsn)["user"]])
     conn.execute("select create_queue('receipts', keep_done => '1 h', retry_delay => '0')")
-    receipts = Receipts(conn, command, dsn, tmp_path / "log")
+    receipts = Receipts(conn, command, granted.dsn(database), tmp_path / "log")
     receipts.log.touch()
     yield receipts
     for process in receipts.processes:

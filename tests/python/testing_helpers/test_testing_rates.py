@@ -6,11 +6,11 @@ from datetime import timedelta
 
 import psycopg
 import pytest
-from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import UNLIMITED, AsyncClient, Client, JobFailed
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import Stalled, async_drain, drain, drain_on_wait, eager
+from support.integrations.grants import granted_template
 
 HOUR = timedelta(hours=1)
 QUEUE = {"rate_limit": 2, "rate_interval": HOUR}
@@ -24,6 +24,18 @@ RATES = {
     "named": {"limits": ["api"]},
 }
 ATTEMPTS = [1, 2, 3, 4, 5]
+
+
+@pytest.fixture(scope="module")
+def granted(server, template):
+    with granted_template(server, template, "admin", "worker") as granted:
+        yield granted
+
+
+@pytest.fixture
+def database(clone, granted):
+    with clone(granted.template) as dsn:
+        yield dsn
 
 
 @pytest.fixture(autouse=True, params=RATES)
@@ -43,7 +55,6 @@ def attempts(runs):
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])
-@pytest.mark.sample(3)
 def test_a_job_uses_all_its_attempts(client, connect, in_transaction):
     conn = connect(autocommit=False) if in_transaction else None
     client.enqueue("q", group_key="a", conn=conn)
@@ -105,7 +116,6 @@ def test_a_wait_for_the_result(client):
 
 
 @pytest.mark.parametrize("with_scheduled", [False, True])
-@pytest.mark.sample(3)
 def test_eager_mode(client, with_scheduled):
     tasks, seen = Tasks(client), []
 
@@ -123,11 +133,8 @@ def test_eager_mode(client, with_scheduled):
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])
-@pytest.mark.sample(5)
-def test_another_role_is_told_of_the_limit(client, role, in_transaction):
-    dsn = role()
-    for capability in "admin", "worker":
-        client.grant_access(conninfo_to_dict(dsn)["user"], capability)
+def test_another_role_is_told_of_the_limit(client, database, granted, in_transaction):
+    dsn = granted.dsn(database)
     client.enqueue("q", group_key="a")
     with (
         Client(dsn) as other,
@@ -138,7 +145,6 @@ def test_another_role_is_told_of_the_limit(client, role, in_transaction):
 
 
 @pytest.mark.parametrize(("duration", "expected"), [(HOUR, ATTEMPTS), (None, [])])
-@pytest.mark.sample(3)
 def test_a_queue_is_resumed_only_if_its_pause_has_an_end(client, duration, expected):
     client.enqueue("q", 1, group_key="a", delay=HOUR)
     client.pause_queue("q", duration=duration)
