@@ -111,8 +111,8 @@ def test_the_backend_follows_the_task_api(shop, as_role):
         login = {"USER": role.user, "PASSWORD": role.password}
         shop.write("settings.py", f"{capability.upper()} = {login}\n")
     shop.write("cases.py", Path(__file__).with_name("backend_cases.py").read_text("utf-8"))
-    done = shop.python(
-        *("-m", "pytest", "-q", "-p", "no:django", "-W", "error", "cases.py"),
+    done = shop.run(
+        *("pytest", "-q", "-p", "no:django", "-W", "error", "cases.py"),
         env={"DJANGO_SETTINGS_MODULE": "settings", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
     )
     assert " passed" in done.stdout
@@ -157,7 +157,7 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
                 print(one.status, one.attempts, *(e.exception_class.__name__ for e in one.errors))
         """,
     )
-    done = shop.python("run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
+    done = shop.run(shop.folder / "run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
     assert done.stdout.splitlines()[-4:] == [
         "recovered 3 hello borrowed",
         "7 5",
@@ -220,7 +220,7 @@ def test_each_task_has_its_own_figures(shop):
             print(one.task, one.queued, one.dead, one.completed, one.failed, bool(one.max_run))
         """,
     )
-    done = shop.python("run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
+    done = shop.run(shop.folder / "run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
     assert done.stdout.splitlines()[-2:] == [
         "shop.tasks.add 1 0 2 0 True",
         "shop.tasks.fail 0 1 0 1 True",

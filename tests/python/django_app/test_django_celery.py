@@ -73,8 +73,9 @@ class Flushed(Shared, TransactionTestCase):
 """
 
 
-def test_djangos_runner(tmp_path, server, database):
+def test_djangos_runner(tmp_path, server, database, template):
     project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
+    project.clone_for_tests(template)
     project.write("shop/tasks.py", TASKS)
     project.write("shop/tests.py", TESTS)
     assert "Ran 11 tests" in project.manage("test", "shop.tests").stderr

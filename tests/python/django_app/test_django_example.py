@@ -5,10 +5,12 @@ import signal
 import subprocess
 import sys
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
 from pgq_sql import Client
+from support.commands.forked import run_module
 from support.install.releases import tree, versions
 from support.integrations.web import checked_page, chromium, running
 from support.postgres.servers import wait_until
@@ -30,16 +32,12 @@ def dsn(server, monkeypatch):
 
 
 def manage(*arguments, **env):
-    done = subprocess.run(
-        [*MANAGE, *arguments],
-        env=os.environ | env,
-        capture_output=True,
-        text=True,
-        timeout=TIMEOUT,
-        check=False,
+    script = Path("manage.py").absolute()
+    code, out, err = run_module(
+        script, arguments, text=None, cwd=script.parent, env=os.environ | env, timeout=TIMEOUT
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout + done.stderr
+    assert code == 0, out + err
+    return out + err
 
 
 @contextmanager

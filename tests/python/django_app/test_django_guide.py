@@ -16,6 +16,8 @@ def test_start(tmp_path, empty_database):
         project.write(path, text)
     (commands,) = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
 
-    *_, worker = [project.python(*shlex.split(line)[1:]) for line in commands.splitlines()]
+    for line in commands.splitlines():
+        _python, script, *arguments = shlex.split(line)
+        worker = project.run(tmp_path / script, *arguments)
 
     assert worker.stdout.count("Hello, world") == 1

@@ -43,8 +43,9 @@ PGQ = {"LIFESPAN": "shop.tasks.lifespan"}
 """
 
 
-def test_a_worker_and_a_test_run_the_lifespan(tmp_path, server, database):
+def test_a_worker_and_a_test_run_the_lifespan(tmp_path, server, database, template):
     project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
+    project.clone_for_tests(template)
     for path, text in {"settings": SETTINGS, "shop/tasks": TASKS, "shop/tests": TESTS}.items():
         project.write(f"{path}.py", text)
     project.manage("migrate")

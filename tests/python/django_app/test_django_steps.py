@@ -207,8 +207,9 @@ class Committed(Shared, TransactionTestCase):
 """
 
 
-def test_steps(tmp_path, server, database):
+def test_steps(tmp_path, server, database, template):
     project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
+    project.clone_for_tests(template)
     project.write("settings.py", SETTINGS)
     for name, text in {"models": MODELS, "tasks": TASKS, "tests": TESTS}.items():
         project.write(f"shop/{name}.py", text)

@@ -218,7 +218,7 @@ def project(tmp_path, empty_database):
 
 
 def test_each_job_runs_in_its_own_tenant_or_in_none(project):
-    project.python("run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
+    project.run(project.folder / "run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
 
     with psycopg.connect(project.dsn) as conn:
         seen = conn.execute("select label, schema, count(*) from seen group by 1, 2 order by 1")

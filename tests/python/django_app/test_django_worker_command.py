@@ -76,18 +76,17 @@ def test_plain_pgq_sets_django_up_and_follows_its_logging(shop):
     shop.write("settings.py", LOGGING)
     shop.write("jobs.py", "from shop.tasks import tasks")
     arguments = "worker", "jobs:tasks", "--until-idle", "--processes=1", "--queue=q"
-    done = shop.python("-m", "pgq_sql", *arguments, env=ENV)
+    done = shop.run("pgq_sql", *arguments, env=ENV)
     assert "claimed 1, acked 1" in done.stdout
     assert done.stderr.count("own: worker ") == done.stderr.count("queues q") == 1
 
 
 def test_a_worker_that_a_module_creates_has_the_tasks_of_all_apps(shop):
     code = "from pgq_sql.django import tasks; tasks.worker(); print(tasks.queues)"
-    assert shop.python("-c", code, env=ENV).stdout == "['mail', 'q']\n"
+    assert shop.run("-c", code, env=ENV).stdout == "['mail', 'q']\n"
 
 
 @pytest.mark.parametrize("setup", ["django.setup()", ""], ids=["own setup", "no setup"])
-@pytest.mark.sample(2)
 def test_an_application_prepares_its_environment_before_the_setup(project, client, setup):
     project.write("settings.py", "import os; SECRET_KEY = os.environ.get('KEY', 'too early')")
     project.write("boot.py", f"import os, django; os.environ['KEY'] = 'own'; {setup}")
@@ -109,9 +108,9 @@ def test_an_application_prepares_its_environment_before_the_setup(project, clien
 def test_unusable_settings_stop_only_a_worker_that_uses_the_app(project, client):
     project.write("settings.py", 'INSTALLED_APPS = ["missing"]')
     project.write("jobs.py", 'handlers = {"q": print}')
-    done = project.python("-m", "pgq_sql", *PLAIN, f"--dsn={project.dsn}", env=ENV)
+    done = project.run("pgq_sql", *PLAIN, f"--dsn={project.dsn}", env=ENV)
     assert "Django is not set up" in done.stderr
-    done = project.python("-m", "pgq_sql", "worker", "pgq_sql.django:tasks", env=ENV, status=1)
+    done = project.run("pgq_sql", "worker", "pgq_sql.django:tasks", env=ENV, status=1)
     assert "No module named 'missing'" in done.stderr
 
 

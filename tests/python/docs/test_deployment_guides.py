@@ -13,6 +13,8 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from support.commands.cli import UNREACHABLE, pgq
+from support.commands.forked import run_module
+from support.install import install_methods
 from support.pages import STATEMENT, code, queue_is_empty, set_clock, text_of
 from support.postgres.servers import wait_until
 
@@ -35,8 +37,7 @@ tasks.schedule(send.prepare(), cron="@yearly")
 def run_commands(dsn, heading, folder):
     (folder / "app.py").write_text(APP)
     for line in code(f"{PAGE}#{heading}", "sh").splitlines():
-        command = [sys.executable, "-m", "pgq_sql", *shlex.split(line)[1:]]
-        subprocess.run(command, cwd=folder, env={**os.environ, "PGQ_DSN": dsn}, check=True)
+        install_methods.pgq(dsn, *shlex.split(line)[1:], cwd=folder)
 
 
 def attempts_and_hours(conn):
@@ -104,16 +105,14 @@ def worker_command(source):
 
 
 @pytest.mark.parametrize("source", ["container", "unit", "pooler"])
-@pytest.mark.sample(3)
 def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
     dsn, log = roles["shop_worker"], tmp_path / "log"
     (tmp_path / "app.py").write_text(APP)
-    subprocess.run(
-        [sys.executable, "-c", "import app; app.send.enqueue()"],
-        cwd=tmp_path,
-        env={**os.environ, "PGQ_DSN": roles["shop_web"]},
-        check=True,
+    env = {**os.environ, "PGQ_DSN": roles["shop_web"]}
+    status, _, errors = run_module(
+        "-c", ["import app; app.send.enqueue()"], text=None, cwd=tmp_path, env=env
     )
+    assert status == 0, errors
     # Free ports on the loopback address.
     local = {"8080": "0", "9464": "0", "0.0.0.0": "127.0.0.1"}
     arguments = [

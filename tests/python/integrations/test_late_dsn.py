@@ -1,9 +1,6 @@
 """A client that is created before PGQ_DSN is set reads it again at its first connection."""
 
 import asyncio
-import os
-import subprocess
-import sys
 from functools import partial
 
 import psycopg
@@ -12,8 +9,8 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, Client, Worker
 from pgq_sql.tasks import Tasks
+from support.install.install_methods import pgq
 from support.postgres.servers import LIBPQ_VARIABLES, ROOT
-from support.worker.workers import PROGRAM_TIMEOUT
 
 
 @pytest.fixture(autouse=True)
@@ -111,18 +108,9 @@ app = create_app()
 def test_an_application_factory_sets_the_dsn(client, database, tmp_path):
     (tmp_path / "jobs.py").write_text(JOBS)
     (tmp_path / "wsgi.py").write_text(WSGI)
-    run_worker = partial(
-        subprocess.run,
-        [sys.executable, "-m", "pgq_sql", "worker", "wsgi:tasks", "--until-idle", "--processes=1"],
-        cwd=tmp_path,
-        env=os.environ | {"FLASK_DATABASE_URL": database},
-        capture_output=True,
-        text=True,
-        timeout=PROGRAM_TIMEOUT,
-        check=False,
-    )
-    first = run_worker()
-    assert first.returncode == 0, first.stderr
+    arguments = "worker", "wsgi:tasks", "--until-idle", "--processes=1"
+    run_worker = partial(pgq, None, *arguments, cwd=tmp_path, env={"FLASK_DATABASE_URL": database})
+    run_worker()
     client.enqueue("default", {"to": "ada"}, headers={"task": "greet"})
     done = run_worker()
-    assert "acked 1" in done.stdout, done.stderr
+    assert "acked 1" in done.out, done.err

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from support.commands.forked import run_module
 from support.postgres.servers import ROOT
 
 REQUESTS = ("r1", "r2")
@@ -70,14 +71,12 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
 
 @pytest.fixture
 def run_masking_app(client, database, tmp_path):
-    return lambda code: subprocess.run(
-        [sys.executable, "-m", "support.apps.masking_app", code],
-        cwd=tmp_path,
-        env=os.environ | {"PGQ_DSN": database, "PYTHONPATH": str(ROOT / "tests")},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    def run(code):
+        env = os.environ | {"PGQ_DSN": database}
+        result = run_module("support.apps.masking_app", [code], text=None, cwd=tmp_path, env=env)
+        return subprocess.CompletedProcess(code, *result)
+
+    return run
 
 
 def test_masks_from_the_import_the_lifespan_and_the_task_hold(run_masking_app, tmp_path):

@@ -164,9 +164,27 @@ def reason(recipe, caller, task, mode):
     return None
 
 
-@pytest.mark.parametrize("recipe", ["conn", "default connection", "flask"])
-@pytest.mark.parametrize("caller", CALLERS)
-@pytest.mark.sample(2)  # which has each recipe and each caller
+RECIPES = ["conn", "default connection", "flask"]
+RECIPES_IN_CI = {
+    "commit": ["conn", "flask"],
+    "rollback": ["default connection"],
+    "close": ["conn", "flask"],
+    "block": ["default connection"],
+    "savepoint": ["conn", "flask"],
+    "failed block": ["default connection"],
+}
+
+
+@pytest.mark.parametrize(
+    ("caller", "recipe"),
+    [
+        pytest.param(
+            caller, recipe, marks=() if recipe in RECIPES_IN_CI[caller] else pytest.mark.lab
+        )
+        for caller in CALLERS
+        for recipe in RECIPES
+    ],
+)
 def test_sessions(client, engine, caplog, recipe, caller):
     caplog.set_level(logging.INFO, "pgq_sql.testing")
     unexplained = []
@@ -321,8 +339,9 @@ def write(way: str) -> None:
 """
 
 
-def test_django(tmp_path, server, database):
+def test_django(tmp_path, server, database, template):
     project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
+    project.clone_for_tests(template)
     project.write("shop/models.py", "from django.db import models\nclass Note(models.Model): pass")
     project.write("shop/tasks.py", DJANGO_TASKS)
     project.write("shop/tests.py", DJANGO_TESTS)

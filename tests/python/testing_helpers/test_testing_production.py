@@ -11,9 +11,9 @@ import pytest
 from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, InvalidState
-from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain, enqueued
+from support.fixtures import no_session_left
 
 pytest_plugins = ["pytester"]
 
@@ -131,11 +131,13 @@ def test_a_later_test_without_the_fixtures_is_not_checked():
 
 
 @pytest.fixture
-def production(empty_database):
-    migrate(empty_database)
-    with Client(empty_database) as client:
-        client.create_queue("default")
-    return empty_database
+def production(server, template):
+    with server.database(template) as name:
+        dsn = server.dsn(name, server.owner)
+        with Client(dsn) as client:
+            client.create_queue("default")
+        yield dsn
+        no_session_left(server, name)
 
 
 @pytest.fixture

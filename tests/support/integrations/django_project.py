@@ -59,6 +59,12 @@ class Project:
         with file.open("a", encoding="utf-8") as opened:
             opened.write(dedent(text))
 
+    def clone_for_tests(self, template):
+        """Make Django's test database a clone, so that `migrate` need not install the schema."""
+        self.write(
+            "settings.py", f'\nDATABASES["default"]["TEST"] = {{"TEMPLATE": {template!r}}}\n'
+        )
+
     def python(self, *arguments, status=0, env=()):
         """Run a new interpreter in the project, check its exit status and return the process."""
         done = subprocess.run(
@@ -74,16 +80,19 @@ class Project:
         return done
 
     def manage(self, *arguments, **options):
-        """Run manage.py; see `_forked`."""
-        return self._forked(self.folder / "manage.py", *arguments, **options)
+        """Run manage.py; see `run`."""
+        return self.run(self.folder / "manage.py", *arguments, **options)
 
     def script(self, text, **options):
-        """Run code after Django is set up; see `_forked`."""
+        """Run code after Django is set up; see `run`."""
         code = "import django; django.setup()\n" + dedent(text)
-        return self._forked("-c", code, env={"DJANGO_SETTINGS_MODULE": "settings"}, **options)
+        return self.run("-c", code, env={"DJANGO_SETTINGS_MODULE": "settings"}, **options)
 
-    def _forked(self, program, *arguments, status=0, env=()):
-        """Like `python`, but the libraries are already imported, and no exit handler runs."""
+    def run(self, program, *arguments, status=0, env=()):
+        """Like `python`, but the libraries are already imported, and no exit handler runs.
+
+        `program` is a module, the `Path` of a script, or "-c".
+        """
         code, out, err = run_module(
             program,
             arguments,
