@@ -89,7 +89,6 @@ def test_crash_keeps_the_retries_and_their_arguments(shop, database, conn, tmp_p
 
 
 @pytest.mark.parametrize("task", CRASHING)
-@pytest.mark.sample(2)
 def test_a_job_runs_again_after_the_crash_of_a_child_process(shop, database, tmp_path, task):
     handle = getattr(shop, task).delay(10)
     with worker(database, tmp_path, "--processes", "1"), pytest.raises(OSError, match="down"):

@@ -253,8 +253,9 @@ RUNS = {
 }
 
 
-@pytest.mark.parametrize("mode", RUNS)
-@pytest.mark.sample(4)
+@pytest.mark.parametrize(
+    "mode", ["threads", pytest.param("processes", marks=pytest.mark.lab), "loop", "drain"]
+)
 def test_a_task_continues_past_its_old_lease(project, client, conn, mode):
     conn.execute("create table writes (text text)")
     client.create_queue(

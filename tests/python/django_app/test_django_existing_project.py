@@ -70,7 +70,6 @@ def test_the_broken_tasks_of_another_queue_are_ignored(project):
         "from .no_such_package import tasks",
     ],
 )
-@pytest.mark.sample(2)
 def test_broken_tasks_of_the_project_stop_the_worker(project, text):
     project.write("shop/tasks.py", TASK)
     project.write("shop/reports.py", "import no_such_package\nimport pgq_sql.django")

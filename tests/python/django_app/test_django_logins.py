@@ -101,7 +101,6 @@ def page(url):
         pytest.param("--processes=1", marks=pytest.mark.lab),
     ],
 )
-@pytest.mark.sample(2)
 def test_worker(start_and_rotate, client, arguments):
     start_and_rotate("queues q", "worker", *arguments.split())
     run_job(client)

@@ -47,7 +47,6 @@ def test_every_release_has_one_migration():
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
-@pytest.mark.sample(2)
 def test_migrate_installs_the_same_catalog(new_project, connect, database, conn, driver):
     if driver == "psycopg2":
         if util.find_spec(driver) is None:

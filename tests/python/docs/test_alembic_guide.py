@@ -167,7 +167,6 @@ def test_replicas_fail_without_the_lock(
 
 
 @VERSION_TABLE
-@pytest.mark.sample(2)
 def test_replicas_take_turns(project, replicas, empty_database, target, has_version_table):
     first = [ORDERS, GATE] if has_version_table else [GATE, ORDERS]
     configure = REPORT_WAITING + LOCK + CONFIGURE
@@ -279,7 +278,6 @@ def test_revision_that_creates_queues(project, database, conn, offline, exists):
 
 
 @pytest.mark.parametrize("offline", [False, True], ids=["online", "offline"])
-@pytest.mark.sample(2)
 def test_the_schema_is_removed_only_without_live_and_dead_jobs(project, database, conn, offline):
     def downgrade(fails):
         if not offline:

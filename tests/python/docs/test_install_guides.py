@@ -55,7 +55,6 @@ def test_revision_of_the_readme(empty_database, tmp_path):
 
 
 @pytest.mark.parametrize("package", ["0.1", PREVIOUS_PACKAGE])
-@pytest.mark.sample(2)
 def test_alembic_asks_to_reinstall_an_older_package(empty_database, tmp_path, package):
     shutil.copytree(tree(package) / "python/pgq_sql", tmp_path / "pgq_sql")
     shutil.copytree(

@@ -123,8 +123,10 @@ def test_guides_rank_above_the_changelog_and_the_internals(page, query):
     assert kinds[:guides] == ["howto"] * guides
 
 
-@pytest.mark.parametrize("name", WITH_DIAGRAMS)
-@pytest.mark.sample(4)
+@pytest.mark.parametrize(
+    "name",
+    [WITH_DIAGRAMS[0], *(pytest.param(name, marks=pytest.mark.lab) for name in WITH_DIAGRAMS[1:])],
+)
 def test_diagrams_are_drawn_and_follow_the_theme(page, name):
     page.goto(name.replace(".md", ".html"))
     diagrams = page.locator(".highlight-mermaid > svg")

@@ -12,7 +12,7 @@ import pytest
 
 from support.commands.console import until_ctrl_c
 from support.install.install_methods import run
-from support.install.releases import tree, versions
+from support.install.releases import MAIN, tree, versions
 from support.integrations.web import logged_in
 from support.pages import code, queue_is_empty, run_sql, session, shows, text_of
 from support.postgres import servers
@@ -21,8 +21,10 @@ from support.postgres.servers import wait_until
 PYTHON, SQL = "docs/start/python.md", "docs/start/sql.md"
 
 
-@pytest.mark.parametrize("written_for", versions(PYTHON))
-@pytest.mark.sample(2)
+@pytest.mark.parametrize(
+    "written_for",
+    [pytest.param(one, marks=() if one == MAIN else pytest.mark.lab) for one in versions(PYTHON)],
+)
 def test_python(empty_database, tmp_path, monkeypatch, written_for):
     start = str(tree(written_for) / PYTHON)
     monkeypatch.setenv("PGQ_DSN", empty_database)
@@ -72,7 +74,6 @@ def test_the_extras_exist(page):
 @pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
 @pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 @pytest.mark.parametrize("written_for", versions(SQL))
-@pytest.mark.sample(3)
 def test_sql(empty_database, pause, written_for):
     start = str(tree(written_for) / SQL)
     _create, (install, _), _connect = session(start)

@@ -60,7 +60,6 @@ def current_connection():
     ],
     ids=["sync", "async"],
 )
-@pytest.mark.sample(3)
 def test_a_broken_connection_fails_one_job(client, database, orm, tmp_path, run, option):
     for query in ("select pg_terminate_backend(pg_backend_pid())", "select", "select"):
         client.enqueue("q", query, max_attempts=1)

@@ -28,7 +28,6 @@ WAITING_FOR_THE_SERVER = ("own_connections", "callers_pool", "export", "killed_c
         ],
     ],
 )
-@pytest.mark.sample(2)
 def test_concurrent_greenlets_finish(database, patched, scenario):
     done = subprocess.run(
         [sys.executable, PROGRAM, patched, scenario],

@@ -83,7 +83,7 @@ def populate(dsn, shards):
         wait_until(lambda: not client.count_jobs(queue="paused", state="running"))
 
 
-@pytest.fixture(params=["database", "cluster"])
+@pytest.fixture(params=["database", pytest.param("cluster", marks=pytest.mark.lab)])
 def dsn(request):
     place = request.getfixturevalue(request.param)
     if request.param == "database":
@@ -123,7 +123,6 @@ def total(state=None, queue=None):
     )
 
 
-@pytest.mark.sample(2)
 def test_every_place_gives_the_same_counts(dsn):
     with Client(dsn) as client:
         check_sql(dsn, client)

@@ -246,7 +246,6 @@ def test_a_further_enqueue_adds_no_listener(client, engine):
 
 
 @pytest.mark.parametrize("commits", [False, True])
-@pytest.mark.sample(2)
 def test_an_exit_with_an_open_session_prints_no_error(client, database, commits):
     address = url(database, "psycopg")
     program = f"""

@@ -74,7 +74,6 @@ def running_pytest(folder, *arguments, **variables):
     ],
     ids=["SIGTERM", "own handler", "SIGKILL"],
 )
-@pytest.mark.sample(2)
 def test_the_server_ends_with_pytest(tmp_path, number, handler, status):
     (tmp_path / "test_waiting.py").write_text(WAITING_TEST.format(handler=handler))
     with running_pytest(tmp_path, LANG="xx_XX.UTF-8") as process:

@@ -107,7 +107,6 @@ def rows_read(database):
 
 
 @pytest.mark.parametrize("state", ["dead", "retrying"])
-@pytest.mark.sample(2)
 def test_the_main_cause_comes_first(page, url, client, conn, state):
     # The pages count the latest dead jobs, but the first retrying jobs.
     causes = [(3000, "Timeout"), (27_000, "KeyError"), (50, "MailboxFull")]
@@ -165,7 +164,6 @@ def test_pages_read_no_more_beside_a_larger_backlog(client, conn, rows_read):
 
 @pytest.mark.parametrize("order", ["", "&after=0"])
 @pytest.mark.usefixtures("client")
-@pytest.mark.sample(2)
 def test_a_search_that_runs_out_of_time_can_be_continued(database, conn, monkeypatch, order):
     add_dead(conn, 700, "KeyError")  # in either order, the first statement finds nothing
     for _ in range(3):

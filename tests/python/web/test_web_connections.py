@@ -65,7 +65,6 @@ def test_every_page_has_a_limit():
 
 
 @pytest.mark.parametrize("kind", ["dsn", "pool", "LATIN1"])
-@pytest.mark.sample(3)
 def test_round_trips_of_each_page(database, job_id, kind):
     with RoundTrips(database) as trips, ExitStack() as stack:
         dsn = trips.to(client_encoding="LATIN1") if kind == "LATIN1" else trips.dsn

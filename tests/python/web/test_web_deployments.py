@@ -73,7 +73,6 @@ def publish(request, tmp_path):
             yield lambda url: url
 
 
-@pytest.mark.sample(2)
 def test_mounted_in_fastapi(serve, publish, browser, client, database):
     with closing(create_app(database, password="secret")) as dashboard:
         app = FastAPI()

@@ -46,7 +46,6 @@ def rows(page):
         ("dead", True, "Replay…", "Replay 1 job"),
     ],
 )
-@pytest.mark.sample(3)
 def test_change_one_variant(page, url, client, state, has_letters, label, button):
     if has_letters:
         client.create_queue("letters")

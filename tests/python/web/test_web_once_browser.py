@@ -12,7 +12,6 @@ from support.worker.workers import running
 
 
 @pytest.mark.parametrize("scripts", [True, False])
-@pytest.mark.sample(2)
 def test_a_double_click_runs_a_schedule_once(browser, url, client, scripts):
     client.schedule("s", "q", cron="0 0 29 2 *")
     with checked_page(browser, java_script_enabled=scripts) as page:
@@ -67,7 +66,6 @@ def test_cancel_while_a_worker_retries_the_jobs(page, url, client):
 
 
 @pytest.mark.parametrize("scripts", [True, False])
-@pytest.mark.sample(2)
 def test_go_back_keeps_the_selected_rows(browser, url, client, scripts):
     client.enqueue_many("q", [1, 2, 3])
     with checked_page(browser, java_script_enabled=scripts) as page:
