@@ -6,6 +6,7 @@ from support.postgres.sql import scalar
 from support.schema.backlog_states import clock, each_group, in_groups, jobs
 from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, wrap
+from support.schema.limits import claim_limits, write_limit
 
 DEAD = "select count(*) from dead_job"
 RETRY_FIRST = "select retry(job_id, token, 'down', '1 h') from claim('q', 'w', {})"
@@ -46,7 +47,8 @@ def claims_until_a_job(conn, call="claim('q', 'w')"):
     "block", [RETRY_FIRST.format(20), each_group("pause_group('q', key)", groups=20)]
 )
 def test_claims_reach_the_job_behind_blocked_groups(db, block, function):
-    add_groups(db, groups=20, n=16_000)
+    inject(db, *claim_limits(5))
+    add_groups(db, groups=20, n=3200)
     db.execute(block)
     hidden = scalar(db, "select job_id from enqueue('q')")
     claims, taken = claims_until_a_job(db, f"{function}('q', 'w')")
@@ -54,10 +56,11 @@ def test_claims_reach_the_job_behind_blocked_groups(db, block, function):
 
 
 def test_a_partly_parked_group_keeps_its_order(db):
-    add_groups(db, groups=30, n=6000)
-    db.execute(RETRY_FIRST.format(30))
+    inject(db, write_limit(5))
+    add_groups(db, groups=6, n=1200)
+    db.execute(RETRY_FIRST.format(6))
     assert claim(db) == []
-    assert 0 < scalar(db, "select count(*) from jobs where state = 'waiting'") < 3000
+    assert 0 < scalar(db, "select count(*) from jobs where state = 'waiting'") < 600
     db.execute(clock(4000))
     batches = "select group_key, job_id, ack(job_id, token) from claim_group('q', 'w', 70)"
     ran = {}
@@ -70,9 +73,10 @@ def test_a_partly_parked_group_keeps_its_order(db):
 
 
 def release_a_batch_and_pause(db):
-    add_groups(db, groups=1, n=2100)
+    inject(db, write_limit(5))
+    add_groups(db, groups=1, n=420)
     db.execute("""select release_many(array_agg(job_id), array_agg(token))
-        from claim_group('q', 'w', 2100)""")
+        from claim_group('q', 'w', 420)""")
     db.execute("select pause_group('q', 'g0')")
     assert claim(db) == []
     db.execute("select resume_group('q', 'g0')")
@@ -89,9 +93,9 @@ def test_the_released_batch_of_a_tenant_runs_after_a_pause(db):
     """The pause parks only a part of the batch, and the other jobs may pass that part."""
     db.execute("select alter_queue('q', group_limit => 2)")
     release_a_batch_and_pause(db)
-    run = "select job_id, ack(job_id, token) from claim_group('q', 'w', 300)"
+    run = "select job_id, ack(job_id, token) from claim_group('q', 'w', 60)"
     started = [job_id for _ in range(20) for job_id, _ in db.execute(run)]
-    assert (started[0], sorted(started)) == (1, list(range(1, 2101)))
+    assert (started[0], sorted(started)) == (1, list(range(1, 421)))
 
 
 def test_a_backlog_leaves_the_other_queues_of_a_call_their_jobs(db):

@@ -6,12 +6,20 @@ import pytest
 
 from support.pages import set_clock
 from support.postgres.sql import scalar
+from support.schema.injection import divide, inject
+
+pytest_plugins = ["support.integrations.clock"]
 
 CHAIN = {
     "queue": "q",
     "payload": "c",
     "children": [{"payload": "b", "children": [{"payload": "a"}]}],
 }
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 @pytest.fixture(autouse=True)
@@ -174,37 +182,43 @@ def test_a_job_that_cannot_return_is_reported_and_stays_for_14_days(client, conn
     assert (stored_after(conn, 13), stored_after(conn, 15)) == ("bc", "")
 
 
-@pytest.mark.parametrize("finish", ["redrive", "discard_dead"])
-@pytest.mark.sample(2)
-def test_maintenance_handles_the_dependents_beyond_one_batch(client, conn, finish):
+def cancel_dependents(client, conn, dependents):
+    """Return a dead job that has this many cancelled dependents."""
+    first = client.enqueue("q", "a").job_id
+    client.enqueue_many("q", ["b"] * dependents, depends_on=[first])
+    client.dead_letter_job(first)
+    while scalar(conn, "select count(*) from done_job") < dependents:
+        assert client.claim("q", "w", 1000) == []
+    return first
+
+
+@pytest.mark.parametrize(
+    ("finish", "divisor"), [("redrive", 10), ("discard_dead", 1)], ids=["redrive", "discard_dead"]
+)
+def test_maintenance_handles_the_dependents_beyond_one_batch(client, conn, finish, divisor):
     def cancelled():
         return scalar(conn, "select count(*) from done_job")
 
-    first = client.enqueue("q", "a").job_id
-    client.enqueue_many("q", ["b"] * 1150, depends_on=[first])
-    client.dead_letter_job(first)
-    while cancelled() < 1150:
-        assert client.claim("q", "w", 1000) == []
-    getattr(client, finish)([first])
-    assert cancelled() == 149
+    if divisor > 1:
+        inject(conn, divide("_unpark_batch", divisor))
+    dependents = 1150 // divisor
+    getattr(client, finish)([cancel_dependents(client, conn, dependents)])
+    assert cancelled() == 150 // divisor - 1
     conn.execute("select sweep_queue('q')")
-    assert cancelled() == 49
+    assert cancelled() == 50 // divisor - 1
     if finish == "redrive":  # The others return although their dependency has ended by then.
         assert len(client.pop("q")) == 1
     conn.execute("select sweep_queue('q')")
     assert cancelled() == 0
-    assert scalar(conn, "select count(*) from jobs") == (1150 if finish == "redrive" else 0)
+    assert scalar(conn, "select count(*) from jobs") == (dependents if finish == "redrive" else 0)
 
 
 def test_a_purge_does_not_read_all_the_dependents_of_a_dead_job(client, conn):
     def count(table):
         return scalar(conn, f"select count(*) from {table}")
 
-    first = client.enqueue("q", "a").job_id
-    client.enqueue_many("q", ["b"] * 1150, depends_on=[first])
-    client.dead_letter_job(first)
-    while count("done_job") < 1150:
-        assert client.claim("q", "w", 1000) == []
+    inject(conn, divide("_unpark_batch", 10))
+    cancel_dependents(client, conn, 115)
     client.alter_queue("q", keep_dead=timedelta(days=1))
     set_clock(conn, "clock_timestamp()", 2 * 86400)
     conn.execute("select sweep_queue('q')")

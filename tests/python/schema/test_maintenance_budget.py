@@ -3,11 +3,12 @@
 import pytest
 
 from support.postgres.sql import scalar
-from support.schema.injection import inject, redefine
+from support.schema.injection import divide, inject, redefine
 
 CLAIM = "select count(*) from claim('q', 'w', 1, '1 day')"
-# 200 kB that do not compress, so that 11 jobs exceed the 2 MiB of a claim or of sweep(32).
-LARGE = "(select to_jsonb(string_agg(md5(g::text), '')) from generate_series(1, 6250) g)"
+PAYLOAD = "(select to_jsonb(string_agg(md5(g::text), '')) from generate_series(1, {}) g)"
+# 20 kB that do not compress, so that 11 jobs exceed a tenth of the bytes of a claim or sweep(32).
+LARGE = PAYLOAD.format(625)
 THIRTY = f"enqueue_many('q', array_fill({LARGE}, '{{30}}')"
 
 
@@ -27,6 +28,20 @@ def db(conn):
     set_clock(conn, 0)
     conn.execute("set search_path = pgq_sql; select create_queue('q')")
     return conn
+
+
+@pytest.fixture
+def tenth_of_bytes(db):
+    inject(db, divide("_claim_budget_bytes", 10), divide("_begin_sweep", 10, "bytes_per_row"))
+
+
+def test_a_claim_and_a_sweep_of_32_rows_handle_2_mib(db):
+    payloads = f"array_fill({PAYLOAD.format(6250)}, '{{23}}')"  # 200 kB each
+    db.execute(f"select enqueue_many('q', {payloads}, expires_in => '1 s')")
+    set_clock(db, 10)
+    for call, dead in (CLAIM, 11), ("select sweep(32)", 22):
+        db.execute(call)
+        assert scalar(db, "select count(*) from dead_job") == dead
 
 
 LARGE_BACKLOGS = {
@@ -49,7 +64,7 @@ LARGE_BACKLOGS = {
 
 @pytest.mark.parametrize("call", [CLAIM, "select sweep(32)", "select sweep_queue('q', 32)"])
 @pytest.mark.parametrize("backlog", LARGE_BACKLOGS)
-@pytest.mark.sample(2)
+@pytest.mark.usefixtures("tenth_of_bytes")
 def test_large_jobs_are_handled_a_few_at_a_time(db, backlog, call):
     setup, rest = LARGE_BACKLOGS[backlog]
     db.execute(setup)
@@ -123,6 +138,7 @@ def test_a_claim_expires_the_jobs_that_become_its_dead_letters(db):
     assert scalar(db, CLAIM) == 1
 
 
+@pytest.mark.usefixtures("tenth_of_bytes")
 def test_the_claims_of_one_statement_share_a_budget(db):
     db.execute(f"select {THIRTY}, expires_in => '1 s'), create_queue('r')")
     db.execute(f"select {THIRTY}, expires_in => '1 s')".replace("'q'", "'r'"))
@@ -134,6 +150,7 @@ def test_the_claims_of_one_statement_share_a_budget(db):
     assert dead == [11, 22, 33, 44, 55, 60]
 
 
+@pytest.mark.usefixtures("tenth_of_bytes")
 def test_a_claim_leaves_a_large_tree_to_sweep(db):
     db.execute("select enqueue('q', expires_in => '1 s'), create_queue('children')")
     db.execute(f"select enqueue('children', {LARGE}, parent_id => 1) from generate_series(1, 12)")

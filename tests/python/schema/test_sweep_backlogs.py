@@ -15,6 +15,7 @@ from support.schema.backlog_states import (
 )
 from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, redefine
+from support.schema.limits import claim_limits
 
 WAITING = "select count(*) from jobs where state = 'waiting'"
 BLOCKS = {
@@ -42,10 +43,13 @@ def claim(conn, n=1):
 
 @pytest.mark.parametrize("sweep", ["sweep()", "sweep_queue('q')"])
 @pytest.mark.parametrize("block", BLOCKS)
-@pytest.mark.sample(3)
 def test_after_one_sweep_a_claim_reaches_the_job_behind_blocked_groups(db, block, sweep):
+    size = 16_000
+    if (block, sweep) != ("retrying", "sweep()"):  # This case tests the real limits.
+        inject(db, *claim_limits(5))
+        size //= 5
     db.execute(f"{in_groups(n=GROUPS)}; {clock(1)}; {BLOCKS[block]}")
-    db.execute(f"{in_groups(n=16_000)}; {clock(2)}")
+    db.execute(f"{in_groups(n=size)}; {clock(2)}")
     hidden = scalar(db, "select job_id from enqueue('q')")
     assert not is_unfinished(db, sweep)
     assert claim(db) == [hidden]
@@ -60,7 +64,6 @@ def test_small_sweeps_continue_until_the_backlog_is_parked(db, sweep):
 
 
 @pytest.mark.parametrize("order", ["fifo", "round_robin"])
-@pytest.mark.sample(2)
 def test_jobs_without_a_group_keep_up_with_a_growing_paused_group(db, order):
     db.execute(f"""select alter_queue('q', options => '{{"group_order": "{order}"}}')""")
     db.execute("select pause_group('q', 'g0')")

@@ -14,7 +14,7 @@ from itertools import count
 from psycopg.rows import namedtuple_row
 
 from support.install.upgrade import RETIRED
-from support.postgres.servers import Connection, wait_for_lock
+from support.postgres.servers import ROOT, Connection, wait_for_lock
 from support.postgres.sql import Call
 
 Change = Callable[[Connection], None]
@@ -68,6 +68,23 @@ def wrap(name, *, before="", after=""):
     return change
 
 
+def divide(name, divisor, *constants):
+    """Divides the named integer constants of a function, or its result if none is named."""
+    if not constants:
+        return redefine(name, f"return ORIGINAL / {divisor};")
+
+    def change(conn):
+        definition = _find_function(conn, name).definition
+        for constant in constants:
+            declaration = rf"(\b{constant} constant (?:integer|bigint) :=)([^;]+);"
+            definition, found = re.subn(declaration, rf"\1 (\2) / {divisor};", definition)
+            if found != 1:
+                raise LookupError(f"expected one constant {constant!r} in {name}, found {found}")
+        conn.execute(definition)
+
+    return change
+
+
 def trigger(event, body, *, when="true"):
     """Runs statements in a row trigger. `event` is, for example, "before update on job"."""
 
@@ -95,6 +112,11 @@ def replace_at(point, code):
 
 NO_SWEEP = replace_at("maintenance sweep", "return false;")
 """Stops claims from sweeping. Explicit calls of sweep() still work."""
+
+
+def no_catalog_checks(conn):
+    """A change that makes doctor skip its checks of the catalog, which take most of its time."""
+    conn.execute((ROOT / "tests/sql/support/no_catalog_checks.sql").read_bytes())
 
 
 @contextmanager
