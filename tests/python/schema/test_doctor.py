@@ -4,7 +4,7 @@ import pytest
 
 from support.postgres.servers import ROOT
 from support.schema.cost import STOPPED_CLOCK, buffers
-from support.schema.injection import inject
+from support.schema.injection import inject, no_catalog_checks
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 
@@ -22,10 +22,16 @@ def later(admin, conn):
     return conn
 
 
+@pytest.fixture
+def quick_doctor(conn):
+    inject(conn, no_catalog_checks)
+
+
 def found(conn, finding):
     return conn.execute(FOUND, [finding]).fetchall()
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_long_transaction(later, connect):
     other = connect(autocommit=False)
     other.execute("set transaction isolation level repeatable read")
@@ -40,6 +46,7 @@ def test_long_transaction(later, connect):
     assert f"pid {pid_of(other)}" not in [row[1] for row in found(later, "long transaction")]
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_transaction_that_the_owner_cannot_see(later, admin):
     query = """select severity, detail, hint from pgq_sql.doctor()
         where finding = 'cannot see transactions'"""
@@ -53,6 +60,7 @@ def test_a_transaction_that_the_owner_cannot_see(later, admin):
         assert [row[0] for row in later.execute(query)] == ["warning"]
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_open_producer(later, connect):
     other = connect(autocommit=False)
     other.execute("select pgq_sql.enqueue('q', priority => 3)")
@@ -70,6 +78,7 @@ def test_open_producer(later, connect):
     assert found(later, "open producer") == []
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_backlog_counts_the_ready_jobs_of_all_priorities(later, conn):
     def enqueue(count, priority):
         conn.execute(

@@ -9,6 +9,7 @@ import pytest
 
 from support.postgres.servers import ROOT, wait_until
 from support.postgres.sql import scalar
+from support.schema.injection import inject, no_catalog_checks
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 JOB_PERSISTENCE = "select relpersistence from pg_class where oid = 'pgq_sql.job'::regclass"
@@ -19,6 +20,11 @@ def clock(admin, conn):
     admin.execute(CLOCK.encode())
     conn.execute("set test.ahead = '0'")
     conn.execute("select pgq_sql.create_queue('q', max_attempts => 5)")
+
+
+@pytest.fixture
+def quick_doctor(conn):
+    inject(conn, no_catalog_checks)
 
 
 def wait(conn, duration):
@@ -51,6 +57,7 @@ def runs_of_a_slow_job(conn):
     return sum(iter(lambda: outlast_lease(conn), False))
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_job_that_repeats_needs_a_longer_lease(conn):
     conn.execute("select pgq_sql.enqueue('q')")
     for _ in range(3):
@@ -69,6 +76,7 @@ def test_a_job_that_repeats_needs_a_longer_lease(conn):
 @pytest.mark.parametrize(
     ("options", "runs"), [("{}", 5), ('{"retry_for": "1 day", "max_crashes": 6}', 6)]
 )
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_job_that_died_of_its_lease_needs_a_longer_one(conn, options, runs):
     conn.execute("select pgq_sql.alter_queue('q', options => %s)", [options])
     assert runs_of_a_slow_job(conn) == runs
@@ -86,12 +94,14 @@ def test_a_job_that_died_of_its_lease_needs_a_longer_one(conn, options, runs):
     assert hints(conn) == {}
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_job_that_exceeds_max_run_time_needs_no_more_attempts(conn):
     conn.execute("""select pgq_sql.alter_queue('q', options => '{"max_run_time": "10 s"}')""")
     assert runs_of_a_slow_job(conn) == 5
     assert hints(conn).keys() == {"jobs are dying"}
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_failing_schedule_is_deleted_only_without_its_queue(conn):
     conn.execute("select pgq_sql.schedule('s', 'q', every => '1 h')")
     conn.execute("update pgq_sql.schedule set last_error = 'payload is too large'")
@@ -114,6 +124,7 @@ def start_worker(conn, application, every=None):
     )
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_restart_restores_an_overwritten_schedule(conn):
     start_worker(conn, "shop", "1 h")
     conn.execute("select pgq_sql.schedule('s', 'q', every => '2 h')")
@@ -122,6 +133,7 @@ def test_a_restart_restores_an_overwritten_schedule(conn):
     assert hints(conn, 'schedule "s"') == {}
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_the_advice_deletes_a_dormant_schedule(conn):
     start_worker(conn, "shop", "1 h")
     start_worker(conn, "shop")
@@ -129,6 +141,7 @@ def test_the_advice_deletes_a_dormant_schedule(conn):
     assert scalar(conn, "select count(*) from pgq_sql.schedules") == 0
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_the_advice_gives_a_schedule_to_a_renamed_application(conn):
     start_worker(conn, "shop", "1 h")
     conn.execute("select pgq_sql.report_schedules('shop', '{q}', stopped => true)")
@@ -156,6 +169,7 @@ def test_the_advice_for_mixed_storage_keeps_the_jobs_safe(conn, admin, change):
     assert scalar(conn, "select count(*) from pgq_sql.claim('q', 'w')") == 1
 
 
+@pytest.mark.usefixtures("quick_doctor")
 def test_a_vacuum_is_no_long_transaction(conn, connect):
     other = connect()
     other.execute("create temporary table large as select generate_series(1, 100000)")

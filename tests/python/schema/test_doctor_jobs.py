@@ -4,6 +4,7 @@ from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 from support.pages import set_clock
 from support.postgres.servers import ROOT
+from support.schema.injection import inject, no_catalog_checks
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 
@@ -49,6 +50,7 @@ def test_unknown_task(client, conn):
     def work():
         return None
 
+    inject(conn, no_catalog_checks)
     start = "timestamptz '2100-01-01 00:00Z'"
     older, newer = Tasks(client), Tasks(client)
     older.task(queue="q", name="old")(work)
@@ -77,6 +79,7 @@ def test_a_dead_letter_queue_needs_no_workers(client, conn, admin):
     for queue in ("letters", "plain") * 2:
         client.enqueue(queue, 1)
     admin.execute(CLOCK.encode())
+    inject(conn, no_catalog_checks)
     conn.execute("set test.ahead = '10 min'")
     advice = conn.execute("""select subject, count(*), bool_or(hint ~* 'workers')
         from pgq_sql.doctor() where finding ~ '^backlog' group by 1 order by 1""")

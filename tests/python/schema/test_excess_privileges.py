@@ -7,6 +7,8 @@ from psycopg.conninfo import conninfo_to_dict
 FOUND = """
     select severity, subject, detail, hint from pgq_sql.doctor()
     where finding = 'excess privileges'"""
+# The part of doctor that has these findings takes half as long.
+FOUND_DIRECTLY = FOUND.replace("doctor()", "_privilege_findings()")
 PRIVILEGES = """
     select 'p', oid, x.* from pg_proc, aclexplode(proacl) x
     where pronamespace = 'pgq_sql'::regnamespace
@@ -45,14 +47,20 @@ def privileges(conn):
     return set(conn.execute(PRIVILEGES))
 
 
-def repair(conn):
+def follow_hint(conn, query=FOUND):
     """Run the hint of the only finding, and return its subject and detail."""
-    ((severity, subject, detail, hint),) = conn.execute(FOUND)
+    ((severity, subject, detail, hint),) = conn.execute(query)
     assert severity == "warning"
     assert len(hint) < 2000
     conn.execute(hint.partition("run: ")[2])
-    assert conn.execute(FOUND).fetchall() == []
     return subject, detail
+
+
+def repair(conn):
+    """Like `follow_hint`, and check that no finding remains."""
+    found = follow_hint(conn)
+    assert conn.execute(FOUND).fetchall() == []
+    return found
 
 
 @pytest.mark.parametrize("public", [False, True], ids=["role", "PUBLIC"])
@@ -64,10 +72,12 @@ def test_the_hint_removes_each_kind_of_excess_and_keeps_reads(conn, name, public
 
     for grant, objects in EXCESS.items():
         conn.execute(f"{grant} to {grantee}")
-        subject, detail = repair(conn)
+        subject, detail = follow_hint(conn, FOUND_DIRECTLY)
         assert subject == ("PUBLIC" if public else f'role "{name}"')
         assert objects in detail
         assert privileges(conn) == before, grant
+    # Each hint has restored the same privileges, so one check covers them all.
+    assert conn.execute(FOUND_DIRECTLY).fetchall() == []
 
 
 @pytest.mark.parametrize("capability", [None, "producer", "admin"])

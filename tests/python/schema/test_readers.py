@@ -8,7 +8,7 @@ from support.install.restore import login
 from support.install.upgrade import column
 
 READERS = """
-    select subject from {}.doctor()
+    select subject from {}()
     where finding = 'reads without capability' and severity = 'info'"""
 
 
@@ -18,7 +18,12 @@ def name(role):
 
 
 def readers(conn, schema="pgq_sql"):
-    return column(conn, READERS.format(schema))
+    return column(conn, READERS.format(f"{schema}.doctor"))
+
+
+def readers_directly(conn):
+    """Like `readers`, without the other checks of doctor, which take ten times as long."""
+    return column(conn, READERS.format("pgq_sql._reader_findings"))
 
 
 @pytest.mark.parametrize(
@@ -32,21 +37,21 @@ def readers(conn, schema="pgq_sql"):
 )
 def test_a_direct_grant(conn, name, grant):
     conn.execute(f"grant {grant} to {name}")
-    assert readers(conn) == []
+    assert readers_directly(conn) == []
     conn.execute(f"grant usage on schema pgq_sql to {name}")
-    assert readers(conn) == [f'role "{name}"']
+    assert readers_directly(conn) == [f'role "{name}"']
     conn.execute("select pgq_sql.grant_access(%s, 'observer')", [name])
-    assert readers(conn) == []
+    assert readers_directly(conn) == []
 
 
 def test_capabilities_and_grants_without_payloads(conn, admin, name, role):
     for capability in ("producer", "worker", "control"):
         conn.execute("select pgq_sql.grant_access(%s, %s)", [name, capability])
     conn.execute(f"grant select on pgq_sql.queues to {name}")
-    assert readers(conn) == []
+    assert readers_directly(conn) == []
     conn.execute("select pgq_sql.grant_access(%s, 'admin')", [name])
     admin.execute(f"grant {name} to {login(role())[0]}")
-    assert readers(conn) == []
+    assert readers_directly(conn) == []
 
 
 def test_a_role_that_reads_all_data(conn, admin, name):

@@ -14,8 +14,15 @@ from support.commands.cli import pgq
 from support.pages import set_clock
 from support.schema.cost import buffers
 
+pytest_plugins = ["support.integrations.clock"]
+
 DAY = timedelta(days=1)
 ODD = "it's \\ \"odd\" .find_jobs('&"
+
+
+@pytest.fixture
+def database(database_with_settable_clock):
+    return database_with_settable_clock
 
 
 @pytest.fixture
@@ -57,7 +64,7 @@ def linked_jobs(web, finding):
 
 
 def flood(client, jobs, group=ODD):
-    ids = [client.enqueue("q", group_key=group).job_id for _ in range(jobs)]
+    ids = [one.job_id for one in client.enqueue_many("q", [None] * jobs, group_keys=[group] * jobs)]
     while client.queue_stats("q").ready:
         client.claim("q", "w", 8)
     return set(ids)
@@ -83,7 +90,6 @@ class TestGroupBacklog:
         assert set() < linked_jobs(web, "backlog behind group") <= ids
 
     @pytest.mark.parametrize("most", [3, 2100])
-    @pytest.mark.sample(2)
     def test_max_backlog_applies_at_once(self, client, conn, most):
         alter = "select pgq_sql.alter_queue('q', options => jsonb_build_object('max_backlog', %s))"
         flood(client, most + 2)

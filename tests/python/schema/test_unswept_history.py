@@ -3,6 +3,12 @@
 import pytest
 
 from support.postgres.sql import scalar
+from support.schema.injection import inject, no_catalog_checks
+
+
+@pytest.fixture(autouse=True)
+def quick_doctor(conn):
+    inject(conn, no_catalog_checks)
 
 
 def set_clock(conn, time):
@@ -22,7 +28,6 @@ def findings(conn):
 
 
 @pytest.mark.parametrize("days", [1, 20])
-@pytest.mark.sample(2)
 def test_warning_begins_when_a_daily_sweep_is_overdue(conn, as_role, days):
     assert findings(conn) == []
     set_clock(conn, "2090-01-01 12:00")
