@@ -25,7 +25,9 @@ FACTOR, MARGIN = 2, 60
 
 ONES = "array_fill('1'::jsonb, array[{}])"
 FAIL = "select dead_letter_many(array_agg(job_id), array_agg(token), array_agg('error'::text))"
-OTHERS = "(select 'o' || g from generate_series(1, {size}) g) o (name)"
+OTHERS = "(select 'o' || g from generate_series({first}, {last}) g) o (name)"
+# A call is slower in a transaction that already holds the locks of many other queues.
+QUEUES_PER_STATEMENT = 20
 
 # The jobs that the calls name, each with the query that creates it and returns its id.
 JOBS = {
@@ -351,7 +353,9 @@ def build(conn, size, role):
     values["outgoing"] = scalar(conn, "select enqueue_outbox('plain', 'q')")
     values["role"] = sql.quote(role)
     for statement in BACKGROUND:
-        conn.execute(statement.format(size=size))
+        step = QUEUES_PER_STATEMENT if OTHERS in statement else size
+        for last in range(step, size + 1, step):
+            conn.execute(statement.format(size=size, first=last - step + 1, last=last))
     conn.execute("vacuum")
     # The maintenance of each queue is due, and two jobs of each other queue have expired.
     conn.execute("set test.seconds = '10 s'")

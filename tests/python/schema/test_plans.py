@@ -148,6 +148,10 @@ class Session(PlanRecorder):
 @pytest.fixture
 def admin(admin):
     """The administrator's connection, with queues, a stopped clock and no autovacuum."""
+    return set_up(admin)
+
+
+def set_up(admin):
     inject(admin, STOPPED_CLOCK)
     admin.execute("set test.seconds = '0 s'")
     admin.execute(
@@ -588,11 +592,10 @@ def test_scans_under_named_limits_are_bounded(admin, analysed):
     ("case", "size"),
     [
         ("loaded with statistics of an empty table", QUICK_LOAD),
-        ("loaded and analysed", QUICK_LOAD),
+        pytest.param("loaded and analysed", QUICK_LOAD, marks=pytest.mark.lab),
         *(pytest.param(case, LOAD, marks=pytest.mark.lab) for case in CASES),
     ],
 )
-@pytest.mark.sample(2)
 def test_every_scan_is_bounded(admin, server, connect, case, size):
     def check(session):
         assert excessive_scans(calls(session)) == []
@@ -622,9 +625,14 @@ def test_step_scans_are_bounded(admin, rows):
     assert (excessive_scans(plans), excessive_pages(plans)) == ([], {})
 
 
-def test_the_calls_exercise_every_index(admin):
-    recorded = calls(prepare(admin, "ten rows"))
+@pytest.fixture(scope="module")
+def recorded(server, template):
+    """The plans of all calls on tables with ten rows."""
+    with server.database(template) as name, server.admin(name) as admin:
+        return calls(prepare(set_up(admin), "ten rows"))
 
+
+def test_the_calls_exercise_every_index(recorded):
     seen = {
         f"{scan.table} by {scan.index or scan.kind}"
         for plans in recorded.values()
@@ -665,10 +673,10 @@ def test_the_calls_exercise_every_index(admin):
     }
 
 
-def test_the_shared_scans_are_inlined(admin):
+def test_the_shared_scans_are_inlined(recorded):
     """A scan that is not inlined reads all of its rows, whatever the limit of its caller."""
     shared = {"_lane_heads", "_due_in_lane", "_waiting_in_group", "_holders_in_group"}
-    plans = [plan for each in calls(prepare(admin, "ten rows")).values() for plan in each]
+    plans = [plan for each in recorded.values() for plan in each]
 
     assert {name for name in shared for plan in plans if f"{name}(" in plan.statement} == shared
     assert not called_functions(plans) & set(INLINED)

@@ -140,10 +140,9 @@ def test_a_tree_whose_member_was_restored_is_not_superseded(client, warnings):
     assert (work(client), warnings) == ("abc", [])
 
 
-def test_a_tree_stays_superseded_after_an_import(client, empty_database):
+def test_a_tree_stays_superseded_after_an_import(client, server, template):
     superseded(client)
-    _install.migrate(empty_database)
-    with Client(empty_database) as target:
+    with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
         target.import_jobs(client.export_jobs())
         assert len(target.list_jobs(state="cancelled")) == 2
         assert list(change(target, "redrive").values()) == ["parent ended"]

@@ -154,22 +154,24 @@ def test_a_loss_is_reported_if_the_dead_job_is_not_kept(client):
     assert list(findings(client)) == ["lost follow-up jobs"]
 
 
-@pytest.mark.sample(2)
-def test_an_import_creates_the_follow_up_queue(client, empty_database, die):
+@pytest.fixture
+def target(server, template):
+    """A client of a second database."""
+    with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
+        yield target
+
+
+def test_an_import_creates_the_follow_up_queue(client, target, die):
     die(enqueue(client))
-    _install.migrate(empty_database)
-    with Client(empty_database) as target:
-        target.import_jobs(list(client.export_jobs(["q"])))
-        assert target.queue_stats("refunds").ready == 0
+    target.import_jobs(list(client.export_jobs(["q"])))
+    assert target.queue_stats("refunds").ready == 0
 
 
-def test_an_import_warns_of_a_missing_queue(client, empty_database, caplog):
+def test_an_import_warns_of_a_missing_queue(client, target, caplog):
     client.dead_letter_job(enqueue(client))
     client.drop_queue("refunds", force=True)
-    _install.migrate(empty_database)
-    with Client(empty_database) as target:
-        target.import_jobs(list(client.export_jobs(["q"])))
-        assert target.get_job_options(1)["follow_up"]["outcome"] == "unknown"
+    target.import_jobs(list(client.export_jobs(["q"])))
+    assert target.get_job_options(1)["follow_up"]["outcome"] == "unknown"
     assert 'an imported job needs queue "refunds"' in caplog.text
 
 
