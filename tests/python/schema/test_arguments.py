@@ -38,7 +38,6 @@ JSON_VALUES = [
 
 
 @pytest.mark.parametrize("level", ["root", "child"])
-@pytest.mark.sample(2)
 def test_edge_case_trees(conn, level):
     """Tries each value for each key of a node. An error must name the node."""
     conn.execute("select pgq_sql.create_queue('q')")

@@ -30,7 +30,6 @@ STEPS = [
 @pytest.mark.parametrize(
     "setting", ["dead_group => 'block'", "group_limit => 2", "max_running => 2"]
 )
-@pytest.mark.sample(3)
 def test_claim_takes_the_jobs_that_nothing_blocks(conn, setting, seed):
     rng = random.Random(f"{setting}{seed}")
     conn.execute("set search_path = pgq_sql")

@@ -73,7 +73,6 @@ def test_one_call_resumes_a_chain_of_children(client):
 
 @pytest.mark.parametrize("pause", [False, True])
 @pytest.mark.parametrize("build", [pipeline, chain_of_children])
-@pytest.mark.sample(3)
 def test_the_calls_can_be_made_by_hand_in_any_order(client, build, pause):
     for order in permutations("abcd" if build is pipeline else "abd"):
         ids = build(client)

@@ -294,7 +294,6 @@ def test_a_widened_scan_does_not_read_the_scheduled_retries_of_an_unlimited_grou
 
 @pytest.mark.parametrize("delay", ["0", "1 hour"])
 @pytest.mark.alone
-@pytest.mark.sample(3)
 def test_a_claim_does_not_read_all_retries_of_an_unlimited_group(q, delay):
     alter(q, UNLIMITED)
     add(q, "a", 1500)

@@ -194,8 +194,11 @@ class RunWithLimitChanges(Run):
             assert new == self.unstarted[key][: len(new)]
 
 
-@pytest.mark.parametrize("seed", range(16))
-@pytest.mark.sample(4)
+def seeds(count, *, in_ci):
+    return [pytest.param(n, marks=() if n in in_ci else pytest.mark.lab) for n in range(count)]
+
+
+@pytest.mark.parametrize("seed", seeds(16, in_ci=(0, 4, 8, 12)))
 def test_through_random_pauses_and_retries(db, seed):
     inject(db, *SMALL_WRITE_LIMITS)
     slots = (1, 2, 3, 5)[seed % 4]
@@ -205,10 +208,7 @@ def test_through_random_pauses_and_retries(db, seed):
     run.drain()
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.lab) for seed in range(6, 60))]
-)
-@pytest.mark.sample(2)
+@pytest.mark.parametrize("seed", seeds(60, in_ci=(0, 2, 4)))
 def test_changes_between_sequence_and_tenant_strand_no_job(db, seed):
     """The run never calls sweep(), which would repair a stranded group."""
     inject(db, *SMALL_WRITE_LIMITS * (seed % 2))

@@ -149,8 +149,9 @@ def test_a_batch_of_dead_letters_in_locked_trees_warns(client, connect, warnings
         assert (client.redrive_queue("letters", 2), warnings) == ([], [])
 
 
-@pytest.mark.parametrize("release", ["0001", "0002", "0003", "0004", "0005", "0006"])
-@pytest.mark.sample(6)
+@pytest.mark.parametrize(
+    "release", ["0001", *(pytest.param(f"{n:04}", marks=pytest.mark.lab) for n in range(2, 7))]
+)
 def test_orphans_of_an_earlier_release_are_passed_over(old_database):
     with psycopg.connect(old_database, autocommit=True) as conn:
         conn.execute("""

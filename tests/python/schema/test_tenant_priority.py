@@ -61,7 +61,6 @@ def enqueue_urgent(db):
     return scalar(db, "select job_id from enqueue('q', group_key => 'g0', priority => 9)")
 
 
-@pytest.mark.sample(3)
 def test_in_a_full_tenant(db, size, priority):
     db.execute(in_groups(f"priorities => array_fill({priority}, array[{size}])", groups=1, n=size))
     db.execute("select claim('q', 'w', 2, '1 day')")
@@ -76,7 +75,6 @@ def test_in_a_full_tenant(db, size, priority):
         assert scalar(db, RUNNING) == running
 
 
-@pytest.mark.sample(3)
 def test_in_a_tenant_that_a_rate_holds(db, size, priority):
     db.execute("select set_group_limits('q', 'g0', rate_limit => 1, rate_interval => '1 min')")
     db.execute(in_groups(f"priorities => array_fill({priority}, array[{size}])", groups=1, n=size))

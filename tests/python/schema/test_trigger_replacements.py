@@ -26,7 +26,6 @@ def install(conn, options, keys=1):
 
 @pytest.mark.parametrize("options", [REPLACE, DEBOUNCE])
 @pytest.mark.alone
-@pytest.mark.sample(2)
 def test_cost_per_row_is_constant(admin, options):
     install(admin, options, keys=2)
     # A deferred trigger applies the last replacement.
