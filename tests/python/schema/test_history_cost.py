@@ -96,6 +96,7 @@ def drop_indexes(conn):
         conn.execute(f"drop index {name}")
 
 
+@pytest.mark.fresh
 def test_searches_by_state_or_time_read_little_history(conn, searches):
     for statistics in "select 1", "analyze done_job":
         conn.execute(statistics)

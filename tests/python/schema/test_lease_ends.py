@@ -21,6 +21,7 @@ STORED_VALUES_READ = """select pg_stat_get_xact_blocks_fetched(reltoastrelid)
         ("announce_stop('{1}', '{1}')", 60, "sweep_queue('q')"),
     ],
 )
+@pytest.mark.fresh
 def test_the_payload_is_not_read(admin, while_running, seconds, call):
     inject(admin, STOPPED_CLOCK)
     admin.execute("set search_path = pgq_sql; set test.seconds = '0 s'")

@@ -27,6 +27,7 @@ ROW_LOCKS = """select count(*) from (
     ) r where r.xmax = pg_current_xact_id()::xid"""
 
 
+@pytest.mark.fresh
 def test_a_regular_report_writes_only_its_own_row(conn):
     conn.execute(LIST)
     # Another service has scaled to zero.
@@ -48,6 +49,7 @@ def test_a_regular_report_writes_only_its_own_row(conn):
         assert scalar(conn, ROW_LOCKS) == 0
 
 
+@pytest.mark.fresh
 def test_a_start_does_not_read_the_list_of_every_worker(conn):
     conn.execute(LIST)
     conn.execute("select pg_temp.start('w1', 'q', 200)")

@@ -53,6 +53,7 @@ def test_the_router(cluster, connect):
         f"if flag then select 1::bigint as a into r;\nelse {ASSIGN} end if; perform r.a;",
     ],
 )
+@pytest.mark.fresh
 def test_a_function_that_depends_on_its_session_is_reported(connect, body):
     new, used = connect(), connect()
     new.execute(SAMPLE.format(body))
@@ -79,6 +80,7 @@ def succeeds(conn):
         f"loop {ASSIGN} exit when flag; end loop; {USE}",
     ],
 )
+@pytest.mark.fresh
 def test_a_record_that_is_always_assigned_is_accepted(connect, body):
     conn = connect()
     conn.execute(SAMPLE.format(body))

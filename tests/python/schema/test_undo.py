@@ -157,6 +157,7 @@ def test_maintenance_restores_the_rest_of_a_large_tree(client, sql):
     assert state(client, 1) == "waiting"
 
 
+@pytest.mark.fresh
 def test_the_cost_of_a_restored_child_does_not_depend_on_its_siblings(client, conn):
     def cost_per_child(n):
         root = client.enqueue("q").job_id
