@@ -1,6 +1,5 @@
 """A live dashboard, and a Chromium page to open it in."""
 
-import asyncio
 import math
 import socket
 import threading
@@ -13,8 +12,6 @@ from pgq_sql.web import create_app
 from pgq_sql.web._jobs import _order
 from support.integrations.web import checked_page, chromium
 from support.postgres.servers import wait_until
-
-BROWSER = pytest.StashKey[tuple]()
 
 
 @pytest.fixture(autouse=True)
@@ -55,23 +52,11 @@ def url(serve):
     return serve()
 
 
-@pytest.fixture
-def browser(request):
-    """Chromium, which runs until this process has finished the tests of this folder."""
-    folder = request.node.getparent(pytest.Dir)
-    if BROWSER not in folder.stash:
-        stack = ExitStack()
-        folder.addfinalizer(stack.close)
-        stack.callback(asyncio._set_running_loop, None)
-        folder.stash[BROWSER] = stack.enter_context(chromium()), asyncio.get_running_loop()
-        stack.callback(folder.stash.__delitem__, BROWSER)
-        stack.callback(asyncio._set_running_loop, asyncio.get_running_loop())
-    browser, loop = folder.stash[BROWSER]
-    # Playwright's event loop counts as running between its calls, which would prevent
-    # `asyncio.run` in other tests. Playwright itself uses this function for its loop.
-    asyncio._set_running_loop(loop)
-    yield browser
-    asyncio._set_running_loop(None)
+@pytest.fixture(scope="module")
+def browser():
+    """Chromium. Until the module ends, Playwright's event loop prevents `asyncio.run`."""
+    with chromium() as browser:
+        yield browser
 
 
 @pytest.fixture
