@@ -25,6 +25,7 @@ from pgq_sql.worker._services._sweeper import Sweeper
 from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load within a short timeout
 from support import environment, targets, time_limit
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
+from support.integrations.clock import install_settable_clock
 from support.postgres import running_server
 from support.postgres.cluster import copy_of, routed_cluster, server_with_plproxy
 from support.postgres.executors import Source, executor_for, login_of
@@ -127,10 +128,7 @@ def pytest_ignore_collect(collection_path, config):
     return None
 
 
-@pytest.hookimpl(tryfirst=True)  # before -m selects tests
 def pytest_collection_modifyitems(config, items):
-    for item in targets.slow_cases(items):
-        item.add_marker("lab")
     for item in items:
         if item.get_closest_marker("lab"):
             item.add_marker(pytest.mark.timeout(LAB_TIMEOUT))
@@ -307,6 +305,14 @@ def template_with_clock(server, template):
 
 
 @pytest.fixture(scope="session")
+def template_with_settable_clock(server, template):
+    """The name of the database that `database_with_settable_clock` is like."""
+    with server.database(template, prefix="pgq_template") as name:
+        install_settable_clock(server.dsn(name, server.owner))
+        yield name
+
+
+@pytest.fixture(scope="session")
 def lend(request, server):
     """A context manager for the owner's URI of a database that is like a clone of a template."""
     # The pool can neither answer a request for a password nor read encrypted messages.
@@ -326,9 +332,10 @@ def empty_database(server):
 
 @pytest.fixture
 def clone(request, server, lend):
-    """Like `lend`, but the database is new if the test's markers ask for that."""
+    """Like `lend`, but the database is new if the test needs that, or could not pass it on."""
     marker = request.node.get_closest_marker
-    return partial(_new_clone, server) if marker("fresh") or marker("alone") else lend
+    is_new = marker("fresh") or marker("alone") or "role" in request.fixturenames
+    return partial(_new_clone, server) if is_new else lend
 
 
 @pytest.fixture
@@ -337,6 +344,13 @@ def database(request, server, template, clone):
     # The tests that override `template` change the schema, so they could not pass a database on.
     is_overridden = template != request.config.stash.get(TEMPLATE, None)
     with _new_clone(server, template) if is_overridden else clone(template) as dsn:
+        yield dsn
+
+
+@pytest.fixture
+def database_with_settable_clock(clone, template_with_settable_clock):
+    """Like `database`, for `pages.set_clock`. Its doctor skips the costly checks of the catalog."""
+    with clone(template_with_settable_clock) as dsn:
         yield dsn
 
 
@@ -357,7 +371,6 @@ def _new_clone(server, template):
 @pytest.fixture
 def connect(request, database):
     """Opens connections to `database` or another URI, in autocommit mode by default."""
-    test = request.node.name
     failures = []
     opened = []
 
@@ -367,8 +380,8 @@ def connect(request, database):
 
     def open_one(dsn=None, **options):
         options.setdefault("autocommit", True)
-        # Identifies the test in pg_stat_activity and in the report of leaked sessions.
-        options.setdefault("application_name", f"{test[:50]}#{len(opened)}")
+        # Identifies the connection in pg_stat_activity and in the report of leaked sessions.
+        options.setdefault("application_name", f"test connection {len(opened)}")
         conn = psycopg.connect(dsn or database, **options)
         conn.add_notice_handler(note_failure)
         opened.append(conn)

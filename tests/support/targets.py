@@ -8,7 +8,6 @@ tests of both targets on a second version of PostgreSQL (`make test-versioned`) 
 
 import json
 import re
-from collections import Counter
 from functools import cache
 from pathlib import Path
 
@@ -23,10 +22,14 @@ Mutants that a catalog check detects need no entry.
 """
 
 VERSIONED = (
+    "cli/test_cli_queues.py::test_infinite_keep_done_requires_postgresql_17",
+    "client/test_caller_transaction.py::test_every_method_returns_the_same_as_with_psycopg",
     "client/test_client_errors.py",
     "faults/test_crashes.py",
     "faults/test_failover.py",
+    "install/test_dump.py",
     "install/test_install.py",
+    "install/test_upgrade_data.py",
     "races/test_concurrency.py",
     "races/test_interleavings.py",
     "races/test_interleavings_groups.py",
@@ -41,14 +44,16 @@ VERSIONED = (
     "schema/test_epoch.py",
     "schema/test_excess_privileges.py",
     "schema/test_group_cost.py",
+    "schema/test_lifecycle.py",
     "schema/test_maintenance_cost.py",
     "schema/test_pgtap.py",
     "schema/test_plans.py",
     "schema/test_round_robin_cost.py",
+    "schema/test_visible_options.py::test_an_unlimited_retention_is_shown_as_forever",
     "worker/test_listener.py",
     "worker/test_worker_transaction.py",
 )
-"""Every file that reads the server's version is versioned too, so it cannot be forgotten here.
+"""Tests of the SQL, plans, locks, recovery and privileges, and all that read the version.
 
 The marker `one_version` leaves out a case whose SQL another case of the same test also runs.
 """
@@ -85,68 +90,33 @@ They may import only the packages of the extra `dev-python`. The marker `one_ver
 test that depends on the version of neither Python nor Django.
 """
 
-CHILD_TARGETS = {"processes": "full", "loop in processes": "python"}
-"""The only target of a case whose mode starts a child process, which takes a second."""
-
-_READS_THE_VERSION = re.compile(r"\bserver[._]version")
-
-
-def slow_cases(items):
-    """Yield the tests that belong to the lab although they have no marker `slow`."""
-    seen = Counter()
-    for item in items:
-        if item.get_closest_marker("lab"):
-            continue
-        no_target = _runner(item) == "loop in processes" and not may_include("python", item.path)
-        if no_target:
-            yield item
-        elif sample := item.get_closest_marker("sample"):
-            test = item.nodeid.partition("[")[0]
-            if seen[test] % sample.args[0]:
-                yield item
-            seen[test] += 1
+REPEATED = {"versioned": VERSIONED, "python": PYTHON}
 
 
 def includes(target, item):
     """Return whether a collected test belongs to the target."""
-    marker = item.get_closest_marker
-    if only := CHILD_TARGETS.get(_runner(item)):
-        return target == only
-    if target in ("versioned", "python"):
-        return may_include(target, item.path) and not marker("one_version")
-    is_core = bool(marker("core")) or item.nodeid.removeprefix("tests/python/") in detectors()
+    name = item.nodeid.removeprefix("tests/python/")
+    if target in REPEATED:
+        return name.startswith(REPEATED[target]) and not item.get_closest_marker("one_version")
+    is_core = bool(item.get_closest_marker("core")) or name in detectors()
     return is_core == (target == "core")
-
-
-@cache
-def detectors():
-    """Return the ids of the tests that detect the recorded mutants."""
-    return {
-        f"schema/test_pgtap.py::test_pgtap[{name.removeprefix('tests/sql/').removesuffix('.sql')}]"
-        if name.endswith(".sql")
-        else name
-        for name in json.loads(KILLERS.read_text("utf-8")).values()
-    }
 
 
 @cache
 def may_include(target, file):
     """Return whether a file can have tests of the target. The others need not be imported."""
-    if target == "python":
-        return _is_listed(file, PYTHON)
-    source = file.read_text("utf-8")
-    if target == "versioned":
-        return _is_listed(file, VERSIONED) or bool(_READS_THE_VERSION.search(source))
-    files = {test.partition("::")[0] for test in detectors()}
-    return target == "full" or _is_listed(file, files) or "mark.core" in source
+    if target == "full":
+        return True
+    path = f"{file.parent.name}/{file.name}"
+    is_named = any(name.startswith(path) for name in REPEATED.get(target) or detectors())
+    return is_named or (target == "core" and "mark.core" in file.read_text("utf-8"))
 
 
-def _runner(item):
-    """Return the runner of a test's parameter `mode`, if it has one."""
-    mode = item.callspec.params.get("mode") if hasattr(item, "callspec") else None
-    return getattr(mode, "runner", None)
-
-
-def _is_listed(file, paths):
-    # This runs for every collected test. Comparing Path objects would dominate the collection.
-    return f"{file.parent.name}/{file.name}" in paths
+@cache
+def detectors():
+    """Return the names of the tests that detect the recorded mutants."""
+    recorded = json.loads(KILLERS.read_text("utf-8")).values()
+    return {
+        re.sub(r"^tests/sql/(.*)\.sql$", r"schema/test_pgtap.py::test_pgtap[\1]", name)
+        for name in recorded
+    }

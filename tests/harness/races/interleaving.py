@@ -19,22 +19,26 @@ CLOCK = ROOT / "tests" / "sql" / "support" / "clock.sql"
 RESET = """
 do $$
 declare
-  relation regclass;
-begin
-  foreach relation in array '{done_job, dead_job, job, link, dedup, passed_over, throttle, mark,
-    job_error, job_external_id, run_limit, suspect, group_cursor, group_sweep, lane, subscription,
-    job_retention, failure_hook, follow_up, step_failure, dead_purge, dead_scan, job_step,
-    attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
+  relations constant regclass[] := '{done_job, dead_job, job, link, dedup, passed_over, throttle,
+    mark, job_error, job_external_id, run_limit, suspect, group_cursor, group_sweep, lane,
+    subscription, job_retention, failure_hook, follow_up, step_failure, dead_purge, dead_scan,
+    job_step, attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
     declared_schedule, schedule_definition, schedule_report,
     crash_count, passed_producer, stopping_lease, stopped_attempt, retry_state,
     discarded_job, imported_job, operator_action, queue_option, queue_pause,
-    limit_pause, limit_usage, named_limit, parked_rank, queue}'::regclass[]
-  loop
-    execute format('delete from %s', relation);
-    perform setval(s.seqrelid, s.seqstart, false)
-    from pg_depend d join pg_sequence s on s.seqrelid = d.objid
-    where d.refclassid = 'pg_class'::regclass and d.refobjid = relation;
+    limit_pause, limit_usage, named_limit, parked_rank, queue}';
+  relation regclass;
+begin
+  foreach relation in array relations loop
+    -- The partitioned table has no size of its own.
+    if relation = 'done_job'::regclass or pg_relation_size(relation) > 0 then
+      execute format('delete from %s', relation);
+    end if;
   end loop;
+  perform setval(s.seqrelid, s.seqstart, false)
+  from pg_sequence s
+  join pg_depend d on d.classid = 'pg_class'::regclass and d.objid = s.seqrelid
+  where d.refclassid = 'pg_class'::regclass and d.refobjid = any (relations);
 end
 $$
 """

@@ -90,7 +90,6 @@ def scrape(port, query=""):
 
 
 @pytest.mark.parametrize("setup", ["directory", "collector"])
-@pytest.mark.sample(2)
 def test_each_metric_is_exported_once(client, database, tmp_path, setup):
     shared = tmp_path / "missing" / "shared"
     env = {VARIABLE: str(shared)}
@@ -130,7 +129,6 @@ def test_jobs_succeed_with_an_unusable_directory(client, database, tmp_path):
 
 
 @pytest.mark.parametrize("fault", ["removed", "undeletable file"])
-@pytest.mark.sample(2)
 def test_a_child_is_replaced_after_a_fault_of_the_directory(client, database, tmp_path, fault):
     shared = tmp_path / "shared"
     env, option = {VARIABLE: str(shared)}, "--max-jobs-per-process=1"

@@ -18,7 +18,6 @@ def kill(client, n, queue="q", payload=None):
 
 
 @pytest.mark.parametrize("command", ["jobs", "dead", "jobs --newest", "dead --older-than 0"])
-@pytest.mark.sample(3)
 def test_a_table_does_not_fetch_whole_payloads(client, database, command):
     payload = {"text": "x" * 500_000}
     kill(client, 10, payload=payload)

@@ -28,6 +28,7 @@ def test_healthy_database(database):
     assert doctor(database) == []
 
 
+@pytest.mark.fresh
 def test_error_finding_exits_with_1(database, conn):
     conn.execute(
         "create or replace function pgq_sql.pause_queue(queue text) returns boolean"
@@ -48,6 +49,7 @@ def test_warning_exits_with_0(monkeypatch, database):
     assert (result.code, "backlog" in result.out) == (0, True)
 
 
+@pytest.mark.fresh
 def test_missing_or_incompatible_schema(empty_database, database, conn):
     conn.execute("drop function pgq_sql.schema_version()")
     conn.execute(

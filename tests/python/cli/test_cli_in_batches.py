@@ -19,7 +19,6 @@ def kill_jobs(client, conn, count, **settings):
     ("selection", "settings"),
     [("--queue q", {}), ("--letters letters", {"dead_letter_queue": "letters"})],
 )
-@pytest.mark.sample(2)
 def test_redrive_commits_in_batches(client, conn, database, selection, settings):
     kill_jobs(client, conn, JOBS, **settings)
     counts = pgq_json(database, "redrive", *selection.split(), "--in-batches")

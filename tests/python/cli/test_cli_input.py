@@ -47,7 +47,6 @@ def test_one_array_is_one_job(database, client):
 @pytest.mark.parametrize(
     ("command", "default"), [("enqueue q", "{}"), ("publish t", "{}"), ("signal 1 go", "null")]
 )
-@pytest.mark.sample(3)
 def test_unread_stdin_is_an_error(database, client, conn, command, default):
     client.subscribe("t", "q")
     client.enqueue("q")

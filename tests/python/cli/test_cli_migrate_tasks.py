@@ -63,12 +63,13 @@ def test_it_creates_updates_and_resets(app, database, conn):
 
 
 @pytest.mark.parametrize("kind", ["Client", "AsyncClient"])
-@pytest.mark.sample(2)
+@pytest.mark.fresh
 def test_it_installs_where_the_client_points(app, database, conn, kind):
     pgq(UNREACHABLE, "migrate", app(client=f"{kind}({database!r}, schema='own')"))
     assert set(limits(conn, "own")) == {"default", "mail"}
 
 
+@pytest.mark.fresh
 def test_the_options_replace_the_database_of_the_client(app, database, conn):
     path = app(client=f"Client({UNREACHABLE!r})")
     assert f"the client of {path}" in pgq(database, "migrate", path, fails=True).err

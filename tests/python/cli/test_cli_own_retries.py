@@ -51,7 +51,6 @@ def test_the_overview_links_to_a_failing_step(database, outage):
 
 
 @pytest.mark.parametrize("end", ["save_step(job_id, token, 'ship')", FAIL_STEP.replace("5", "1")])
-@pytest.mark.sample(2)
 def test_a_step_that_has_ended_is_not_shown(client, conn, database, outage, end):
     run_once(conn, end)
 

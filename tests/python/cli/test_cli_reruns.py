@@ -98,7 +98,6 @@ def test_no_question_without_a_follow_up_job(database, client, operator, form, c
 
 @pytest.mark.parametrize("form", ["1 2 3", "q", "--ended-within 1h", "--letters dlq"])
 @pytest.mark.parametrize("reason", ["--yes", "--json", "--dry-run", *STREAMS])
-@pytest.mark.sample(3)
 def test_no_question_for_a_script(database, client, operator, form, reason):
     kill_three(client, form)
     if reason in STREAMS:
@@ -158,7 +157,6 @@ def test_the_control_capability(database, client, role, operator, form, observer
 
 
 @pytest.mark.parametrize(("answer", "code", "jobs"), [(b"\n", 1, []), (b"y\n", 0, [1, 2, 3])])
-@pytest.mark.sample(2)
 def test_on_a_terminal(database, client, answer, code, jobs):
     kill_three(client)
     with on_a_terminal(database, "redrive", "q") as (process, terminal):
@@ -201,7 +199,6 @@ def test_a_large_preview_runs_in_batches(database, client, operator, dry_runs, m
 
 
 @pytest.mark.parametrize("form", ["q", "--letters dlq"])
-@pytest.mark.sample(2)
 def test_a_large_preview_on_a_router(cluster, operator, monkeypatch, form):
     monkeypatch.setattr(dead, "BATCH", 1)
     for queue in ("q", "refunds", "dlq"):

@@ -362,7 +362,6 @@ def psycopg_results(server, template, forever):
         server.drop_role(role)
 
 
-@pytest.mark.sample(3)
 def test_every_method_returns_the_same_as_with_psycopg(app, role, forever, psycopg_results):
     results = call_every_method(app.call, conninfo_to_dict(role())["user"], forever)
     app.commit()

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from pgq_sql import Client
 from support.postgres.servers import ROOT
 
@@ -13,6 +15,7 @@ def test_no_module_selects_all_columns():
     assert found == set()
 
 
+@pytest.mark.fresh
 def test_prepared_claim_survives_a_new_result_column(database, conn, connect):
     prepared = connect(prepare_threshold=0)
     with Client(database) as client:

@@ -10,6 +10,8 @@ from pgq_sql._schema._versions import PACKAGE
 from support.commands.cli import pgq
 from support.install.install_methods import NEWEST
 
+pytestmark = pytest.mark.fresh
+
 NEXT = f"{int(NEWEST) + 1:04}"
 
 

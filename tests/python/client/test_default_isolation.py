@@ -17,6 +17,8 @@ from support.postgres.pgbouncer import PROGRAM, Pgbouncer
 from support.postgres.servers import wait_until
 from support.worker.workers import Record, running
 
+pytestmark = pytest.mark.fresh
+
 SHOW = "show transaction_isolation"
 SECOND = timedelta(seconds=1)
 

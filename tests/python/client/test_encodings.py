@@ -82,7 +82,6 @@ def run_worker(client, handlers):
 
 
 @pytest.mark.parametrize("run", [run_worker, drain])
-@pytest.mark.sample(7)
 def test_handler_text(client, queue, text, stored_emoji, encoding, run):
     def handle(job):
         if job.payload == "fail":

@@ -9,6 +9,8 @@ from pgq_sql import Client
 from pgq_sql._schema import _install
 from support.fixtures import dbname_of
 
+pytestmark = pytest.mark.fresh
+
 NAMES = "'statement_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout'"
 LIMITED = f"select name::text from pg_settings where name in ({NAMES}) and setting <> '0'"
 

@@ -94,6 +94,7 @@ def set_read_only(server, database, value):
 
 
 @pytest.mark.parametrize("setting", ["close_returns", "kwargs"])
+@pytest.mark.fresh
 def test_stale_sessions_are_replaced(server, client, database, setting):
     set_read_only(server, database, "on")
     with create(setting, database) as pool:
@@ -103,6 +104,7 @@ def test_stale_sessions_are_replaced(server, client, database, setting):
 
 
 @pytest.mark.parametrize("setting", ["close_returns", "kwargs"])
+@pytest.mark.fresh
 def test_stale_async_sessions_are_replaced(server, client, database, setting):
     async def main():
         async with create(setting, database, "Async") as pool:
@@ -186,7 +188,6 @@ HANDLERS, async_HANDLERS = {"q": handle}, {"q": async_handle}
 
 
 @pytest.mark.parametrize("prefix", ["", "async_"])
-@pytest.mark.sample(2)
 def test_child_processes_with_a_null_pool(client, database, tmp_path, prefix):
     (tmp_path / "app.py").write_text(APPLICATION)
     client.enqueue("q")

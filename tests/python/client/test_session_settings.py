@@ -144,6 +144,7 @@ def test_the_clients_own_connections(database):
         assert [job.dedup_key for job in client.list_jobs()] == keys
 
 
+@pytest.mark.fresh
 def test_an_indexed_payload_search_is_complete(client, conn):
     size = 5000  # the limit applies only to keys that have many rows
     client.enqueue_many("q", [{"n": 1}] * size)

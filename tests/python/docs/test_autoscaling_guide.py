@@ -9,8 +9,6 @@ from support.pages import code, set_clock, text_of
 from support.postgres.sql import scalar
 from support.schema.cost import buffers
 
-pytest_plugins = ["support.integrations.clock"]
-
 SECTION = "docs/howto/autoscaling.md#Autoscaling"
 QUERY = code(SECTION, "sql")
 CAPABILITY = re.search(r"`(\w+)` capability", text_of(SECTION))[1]

@@ -11,8 +11,6 @@ from sqlalchemy.orm import Session
 from pgq_sql.testing import drain, drain_on_wait
 from support.pages import code, create_queues, run_sql, set_clock
 
-pytest_plugins = ["support.integrations.clock"]
-
 CHAIN = code("docs/howto/trees.md#Chains of jobs", "python")
 
 

@@ -14,8 +14,6 @@ from support.install.releases import PREVIOUS_PACKAGE, tree
 from support.pages import STATEMENT, code, queue_is_empty, run_sql, session, set_clock, text_of
 from support.postgres.servers import wait_until
 
-pytest_plugins = ["support.integrations.clock"]
-
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 
 

@@ -12,8 +12,6 @@ from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain
 from support.pages import code, set_clock
 
-pytest_plugins = ["support.integrations.clock"]
-
 POINTS = ("before", "after effect", "after save")
 CRASHES = list(product(["charge", "ship", "refund"], POINTS, [0, 19, 20]))
 """The step and the point at which the task crashes, and how often shipping fails."""

@@ -15,8 +15,6 @@ from pgq_sql.testing import drain
 from support.install.install_methods import pgq
 from support.pages import code, queue_is_empty, set_clock, write_files
 
-pytest_plugins = ["support.integrations.clock"]
-
 PAGE = "docs/howto/webhooks.md"
 QUEUES = ["default", "webhooks.*"]
 

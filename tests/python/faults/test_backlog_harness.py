@@ -13,6 +13,7 @@ def jobs(conn):
     conn.execute("select pgq_sql.enqueue_many('q', array_fill('1'::jsonb, array[100]))")
 
 
+@pytest.mark.fresh
 def test_the_largest_call_counts_even_if_it_is_rolled_back(conn, jobs):
     rewrites.install(conn, conn.info.user)
 

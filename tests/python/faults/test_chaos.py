@@ -16,7 +16,7 @@ from support.postgres.sql import scalar
 @pytest.mark.parametrize(
     "kind", ["threads", "tasks", pytest.param("children", marks=pytest.mark.lab)]
 )
-@pytest.mark.sample(2)
+@pytest.mark.fresh
 def test_the_job_of_a_killed_worker_takes_effect_once(conn, database, tmp_path, kind):
     server_ledger.create(conn)
     for queue in QUEUES:

@@ -1,6 +1,10 @@
 """The count of leases on each claim path."""
 
+import pytest
+
 from harness import claim_paths
+
+pytestmark = pytest.mark.fresh
 
 
 def test_a_queue_with_a_group_leaves_the_plain_path_unreached(database, conn):

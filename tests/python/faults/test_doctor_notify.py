@@ -73,6 +73,7 @@ def test_the_check_does_not_risk_a_timeout(blocked_database, setting):
     [([1], False), ([15] * 14 + [0] * 3, False), ([2] * 9 + [0, 1] + [2] * 10, True)],
     ids=["healthy", "burst", "lasting"],
 )
+@pytest.mark.fresh
 def test_doctor_takes_only_the_samples_that_it_needs(conn, samples, is_reported):
     conn.execute("create sequence pgq_sql.samples; set statement_timeout = '1min'")
     inject(conn, redefine("_notify_waiters", f"return (array{samples})[nextval('samples')];"))

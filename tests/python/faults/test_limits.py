@@ -20,6 +20,7 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("violation", FAULTS)
+@pytest.mark.fresh
 def test_an_injected_fault_is_detected(database, monkeypatch, violation):
     monkeypatch.setattr(limits, "STARVED", 3000)
     run = Limits(database, 0)

@@ -78,6 +78,7 @@ def test_the_client_ledger_detects_an_ack_that_keeps_the_job(conn, database, fau
     assert any(counts.values()) is faulty, counts
 
 
+@pytest.mark.fresh
 def test_the_server_ledger_counts_each_violation(conn):
     server_ledger.create(conn)
     conn.execute("""
@@ -94,6 +95,7 @@ def test_the_server_ledger_counts_each_violation(conn):
     assert (totals.lost, totals.duplicated, totals.unrecorded) == (1, 1, 1)  # 101, 102, 104
 
 
+@pytest.mark.fresh
 def test_the_audit_detects_wrong_outcomes(conn, database):
     settle_audit.create(conn)
     with Client(database) as client:

@@ -41,6 +41,7 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.fresh
 def test_an_injected_fault_is_detected(conn, database, fault):
     changes, expected = FAULTS[fault]
     signal_ledger.prepare(conn, lease=600)

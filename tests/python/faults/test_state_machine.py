@@ -75,6 +75,7 @@ def test_the_queue_matches_the_model(stage, runs, distinct_results):
     assert claim_paths.unreached(claim_paths.leases(stage.dsn)) == []
 
 
+@pytest.mark.fresh
 def test_the_faults_install(conn):
     inject(conn, *FAULTS.values(), *(change for _, change in CLAIM_FAULTS.values()))
 

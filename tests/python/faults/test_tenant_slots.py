@@ -10,6 +10,8 @@ from harness.load.actor_pool import ActorPool
 from support.postgres.sql import scalar
 from support.schema.injection import inject, insert_at, wrap
 
+pytestmark = pytest.mark.fresh
+
 SLOTS = {"a": 3, "b": 3, "own": 2}
 JOBS = 240
 DELAY = "perform pg_sleep(random() * 0.01) where random() < 0.2;"
@@ -64,7 +66,6 @@ def run(conn, database, order, *faults):
 
 
 @pytest.mark.parametrize("order", ["fifo", "round_robin"])
-@pytest.mark.sample(2)
 def test_each_job_ends_once_within_the_slots(conn, database, order):
     load = run(conn, database, order)
     assert load.excess() == set()

@@ -24,6 +24,7 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("violation", FAULTS)
+@pytest.mark.fresh
 def test_an_injected_fault_is_detected(database, violation):
     tenants = Tenants(database, Plan(0, "fifo", 1, lease=HOUR), NO_SWEEP, *FAULTS[violation])
     with tenants.pool.connect() as conn:

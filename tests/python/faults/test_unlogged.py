@@ -134,7 +134,6 @@ def test_repeated_crashes_before_any_wal_flush_reuse_nothing(private, private_da
 
 
 @pytest.mark.parametrize("release", ["0006", "head"])
-@pytest.mark.sample(2)
 def test_a_crash_is_noticed_after_use_as_a_logged_installation(private, private_database, release):
     """The first enqueue gives lost_ids a value, to which a crash must not return the sequence."""
     with session(private_database) as conn:
@@ -150,7 +149,6 @@ def test_a_crash_is_noticed_after_use_as_a_logged_installation(private, private_
 
 
 @pytest.mark.parametrize("moment", ["before", "during"])
-@pytest.mark.sample(2)
 def test_an_upgrade_does_not_hide_a_crash(private, private_database, moment):
     migrate(private_database, to="0006", downgrade=True)
     with session(private_database) as conn:

@@ -40,7 +40,6 @@ async def ack_batch(batch):
 
 @in_runners("threads", "loop", "processes")
 @pytest.mark.parametrize("handler", [ack_own, BatchConsumer(ack_batch)], ids=["own", "batch"])
-@pytest.mark.sample(4)
 def test_the_log_has_the_hint(mode, client, caplog, handler):
     job_id = client.enqueue("q", max_attempts=1).job_id
     assert outcomes(mode.run(client, {"q": handler})) == {"dead": 1}
@@ -84,7 +83,6 @@ async def ack_batch_late(batch):
     [ack_own_late, step_late, BatchConsumer(ack_batch_late)],
     ids=["own", "step", "batch"],
 )
-@pytest.mark.sample(4)
 def test_a_transaction_longer_than_the_lease_has_the_hint(mode, client, caplog, handler):
     job_id = client.enqueue("q", max_attempts=1, visibility_timeout=timedelta(hours=1)).job_id
     assert outcomes(mode.run(client, {"q": handler})) == {"dead": 1}

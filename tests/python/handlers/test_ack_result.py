@@ -39,7 +39,6 @@ def late_results(caplog):
     return [message for message in caplog.messages if LATE in message]
 
 
-@pytest.mark.sample(4)
 def test_a_given_result_is_stored_and_a_late_one_is_reported_once(mode, client, caplog):
     ids = [mode.enqueue(client, ack_and_return, one) for one in ({"result": [1]}, {}, {})]
 
@@ -171,7 +170,6 @@ async def ack_on_cursor(job, value):
     return value
 
 
-@pytest.mark.sample(4)
 def test_an_ack_in_the_transaction_of_the_job_gives_it_the_result(mode, client, caplog):
     job_ids = [mode.enqueue(client, one, 4) for one in (ack_in_transaction, ack_on_cursor)]
 

@@ -63,7 +63,6 @@ async def commit_batch_and_continue(batch):
 
 @every_runner
 @pytest.mark.parametrize("way", WAYS)
-@pytest.mark.sample(4)
 def test_a_handler_continues_past_its_old_lease(mode, client, conn, caplog, way):
     job_id = client.enqueue("q", way).job_id
     report = mode.run(client, settle_and_continue)
@@ -78,7 +77,6 @@ def test_a_handler_continues_past_its_old_lease(mode, client, conn, caplog, way)
 
 
 @every_runner
-@pytest.mark.sample(3)
 def test_a_batch_handler_continues_past_its_old_leases(mode, client, conn):
     jobs = [one.job_id for one in client.enqueue_many("q", [1] if mode.is_drain else [1, 2])]
     report = mode.run(client, BatchConsumer(commit_batch_and_continue))

@@ -113,7 +113,6 @@ def reasons(client, job_id):
 
 
 @every_runner
-@pytest.mark.sample(3)
 def test_a_wrapped_outcome_is_like_a_bare_one(mode, client):
     jobs = {
         name: [
@@ -130,7 +129,6 @@ def test_a_wrapped_outcome_is_like_a_bare_one(mode, client):
 
 
 @every_runner
-@pytest.mark.sample(3)
 def test_a_group_that_is_returned_for_one_job_of_a_batch(mode, client):
     jobs = {name: (enqueue(client, name), enqueue(client, [name])) for name in MEMBERS}
     done = enqueue(client, None)

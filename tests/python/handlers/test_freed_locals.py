@@ -152,7 +152,6 @@ def wait_for_state(file, state):
     ],
     ids=lambda value: getattr(value, "__name__", str(value)),
 )
-@pytest.mark.sample(4)
 def test_an_idle_worker_keeps_no_local_variable(client, mode, handler, tmp_path):
     with mode.running(client):
         for ending in ENDINGS if handler is function else ASYNC_ENDINGS:

@@ -60,7 +60,6 @@ def test_a_fast_handler_is_unaffected(mode, client):
 
 @pytest.mark.parametrize("listed", [HandlerTimeout, TimeoutError])
 @every_worker
-@pytest.mark.sample(4)
 def test_dead_letter_on_the_timeout(mode, client, listed):
     client.enqueue("q")
     consumer = Consumer(hang, timeout=SECOND / 50, dead_letter_on=(listed,))

@@ -185,7 +185,6 @@ def test_the_other_runners(mode, scene):
 @in_runners("threads")
 @pytest.mark.parametrize("touch", ["signal", "cancel"])
 @pytest.mark.parametrize("limit", LIMITS)
-@pytest.mark.sample(3)
 def test_a_queue_with_limits(mode, scene, limit, touch):
     scene.grouped = limit == "groups"
     scene.client.alter_queue("q", **LIMITS[limit])

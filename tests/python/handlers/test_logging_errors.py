@@ -67,7 +67,6 @@ def assert_outcomes(mode, client):
 
 @pytest.mark.parametrize("part", ["handler", "handler filter", "logger filter", "factory"])
 @pytest.mark.parametrize("mode", PLAIN_MODES, ids=str)
-@pytest.mark.sample(3)
 def test_jobs_keep_their_outcomes(mode, part, client, caplog, capfd):
     caplog.set_level(logging.DEBUG, "pgq_sql")
     # A worker does not start if only the parent has such a part.

@@ -29,7 +29,6 @@ TASK_SAMPLE = [
     [(Setup(level="repeatable read"), IN_CI), (Setup(typed=True), TASK_SAMPLE)],
     ids=["handlers", "tasks"],
 )
-@pytest.mark.sample(2)
 def test_all_workers_have_the_expected_results(server, template, setup, names):
     scenarios = [SCENARIOS[name] for name in names]
     results = run_all(server, template, setup, scenarios)

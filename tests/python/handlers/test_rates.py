@@ -105,7 +105,6 @@ def test_only_idle_slots_are_claimed_for(mode, client, conn, rate, consumer):
 
 @in_runners("threads", "loop")
 @pytest.mark.parametrize("weight", [1 / 3, 1, 3])
-@pytest.mark.sample(5)
 def test_the_queue_keeps_its_weighted_share(mode, client, weight):
     client.create_queue("rate", **RATES["queue"])
     for queue in ("q", "rate"):

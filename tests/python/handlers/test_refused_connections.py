@@ -137,7 +137,6 @@ def scene(client, conn, admin, role, caplog, monkeypatch):
 
 @in_runners("threads", "loop")
 @pytest.mark.parametrize("first", ["transaction", "step", "reads"])
-@pytest.mark.sample(3)
 def test_a_burst_runs_on_one_connection(mode, scene, first):
     with mode.running(scene.for_worker, handle, concurrency=4) as worker:
         scene.open_the_connection_for_steps()
@@ -170,7 +169,6 @@ def test_a_waiting_handler_keeps_its_lease_and_connects_when_it_can(mode, scene)
 
 @in_runners("threads", "loop")
 @pytest.mark.parametrize("cause", ["cancel", "timeout", "drain"])
-@pytest.mark.sample(3)
 def test_a_handler_that_must_stop_does_not_wait(mode, scene, cause):
     scene.client.create_queue("r", max_attempts=1)
     handlers = {
@@ -194,7 +192,6 @@ def test_a_handler_that_must_stop_does_not_wait(mode, scene, cause):
 
 @in_runners("threads", "loop")
 @pytest.mark.parametrize("cause", ["time limit", "last connection lost"])
-@pytest.mark.sample(3)
 def test_the_wait_ends_with_the_refusal(mode, scene, monkeypatch, cause):
     monkeypatch.setattr(_borrowing, "MAX_WAIT", 2.0)
     with mode.running(scene.for_worker, handle, concurrency=2):
@@ -256,7 +253,6 @@ def test_the_wait_leaves_a_handler_most_of_its_time(mode, scene):
 
 @every_worker
 @pytest.mark.parametrize("first", ["transaction", "step", "reads"])
-@pytest.mark.sample(4)
 def test_a_handler_waits_for_the_first_connection_of_its_process(mode, scene, first):
     with mode.running(scene.for_worker, handle) as worker:
         scene.refuse_the_first_connection()

@@ -98,7 +98,6 @@ async def acks_each(batch):
 @pytest.mark.parametrize(
     "consumer", [acks_and_continues, BatchConsumer(acks_each)], ids=["job", "batch"]
 )
-@pytest.mark.sample(4)
 def test_a_handler_continues_after_an_ack_that_commits_by_itself(mode, client, conn, consumer):
     client.create_queue("parts")
     jobs = client.enqueue_many("q", ["plain", "result", "parent"])

@@ -57,7 +57,6 @@ async def ack_in_transaction(job, fits):
             await job.ack(conn=conn, result=STORABLE if fits else LACKING)
 
 
-@pytest.mark.sample(4)
 def test_each_mode(mode, client, caplog):
     ids = [mode.enqueue(client, ack_in_transaction, fits) for fits in (True, False)]
     mode.run(client)
@@ -72,7 +71,6 @@ def return_or_raise(_job, action):
     return STORABLE if action == "fit" else LACKING
 
 
-@pytest.mark.sample(4)
 def test_unstorable_text_repeats_no_job_and_blocks_no_other(mode, client):
     ids = [mode.enqueue(client, return_or_raise, one) for one in ("fit", "lack", "raise") * 3]
     mode.run(client, concurrency=1 if mode.in_child else 9)

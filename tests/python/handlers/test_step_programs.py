@@ -57,7 +57,6 @@ def check(mode, client, conn, seeds):
         assert len(deaths[seed]) == deaths_of(program), (seed, program, deaths[seed])
 
 
-@pytest.mark.sample(3)
 def test_effects_and_results_are_those_of_the_model(mode, client, conn):
     first = 3 * MODES.index(mode)
     check(mode, client, conn, range(first, first + 3))

@@ -246,7 +246,6 @@ def hang() -> None:
 
 
 @pytest.mark.parametrize("kind", ["Client", "AsyncClient"])
-@pytest.mark.sample(2)
 def test_the_command_exits_when_hung_threads_have_every_slot(client, tmp_path, kind):
     (tmp_path / "app.py").write_text(APP.format(kind))
     client.enqueue("q", {}, headers={"task": "hang"})

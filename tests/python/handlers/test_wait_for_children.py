@@ -61,7 +61,6 @@ def test_without_children_the_wait_returns_at_once(mode, client):
 
 
 @every_runner
-@pytest.mark.sample(3)
 def test_each_stage_gets_the_children_that_it_has_waited_for(mode, client, conn):
     job_id = client.enqueue("q", [[1, 2], [3]]).job_id
     for expected in ("released", "released", "acked"):
@@ -284,7 +283,6 @@ async def looks_up_its_child(job):
 
 
 @in_runners("threads", "loop", "processes", "drain")
-@pytest.mark.sample(3)
 def test_a_lookup_does_not_prevent_the_second_part(mode, client):
     cases = [[lookup, "after its end"] for lookup in LOOKUPS] + [["child_counts", "before its end"]]
     jobs = client.enqueue_many("q", cases)

@@ -14,8 +14,6 @@ from pgq_sql.metrics import QueueMetrics, WorkerMetrics
 from support.pages import code, set_clock, text_of
 from support.postgres.servers import ROOT
 
-pytest_plugins = ["support.integrations.clock"]
-
 RULES = ROOT / "examples" / "prometheus" / "alerts.yml"
 CASES = Path(__file__).with_name("alerts_test.yml")
 GUIDE = "docs/howto/alerts.md"

@@ -70,6 +70,7 @@ def test_queues_share_the_jobs_that_claims_may_update(conn):
     assert scalar(conn, "select pgq_sql.claim_delay_ms('t.2')") == 1
 
 
+@pytest.mark.fresh
 def test_queue_dropped_after_it_matched_a_pattern(conn, connect):
     create(conn, 2, 1)
     conn.execute("select pgq_sql.create_queue('mails'), pgq_sql.enqueue('mails')")
@@ -83,6 +84,7 @@ def test_queue_dropped_after_it_matched_a_pattern(conn, connect):
     assert blocked.end() == ["acked", "t.1"]
 
 
+@pytest.mark.fresh
 def test_a_queue_that_is_created_during_a_claim(conn, connect):
     inject(conn, insert_at("claim missing queue", BLOCK))
     call = "select array_agg(queue) from pgq_sql.claim('late', 'w')"

@@ -6,6 +6,8 @@ from support.postgres.sql import scalar
 from support.schema.groups import CONSUME, GROUP_LOCKS, PARKED, fill, prepare, stop_groups
 from support.schema.injection import BLOCK, blocked_call, inject, insert_at
 
+pytestmark = pytest.mark.fresh
+
 LOCK_GROUP = """select pg_advisory_xact_lock(
     pgq_sql._group_lock_key((pgq_sql._find_queue('q')).id, 'g1'))"""
 PARK = """select pgq_sql._park_blocked_groups(

@@ -78,6 +78,7 @@ def test_race(stage, race):
     stage.race(race)
 
 
+@pytest.mark.fresh
 def test_one_producer_takes_over_the_id_of_a_deleted_job(conn, connect):
     """If the second producer did not wait, the first would delete its row and add another job."""
     first = connect(options="-c search_path=pgq_sql")

@@ -2,6 +2,8 @@
 
 import pytest
 
+pytestmark = pytest.mark.fresh
+
 REPORT = """report_worker('w', '{q}', counts => '{"q": {"completed": 1}}')"""
 CLOCK = """create or replace function _now() returns timestamptz language sql
     return timestamptz '2040-01-01 00:00+00' + interval '{} days'"""

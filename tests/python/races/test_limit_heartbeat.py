@@ -2,6 +2,8 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from support.postgres.servers import wait_for_lock
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine
@@ -17,6 +19,7 @@ CLAIM = "select job_id from pgq_sql.claim('q', 'w', 1, '1 hour')"
 HEARTBEAT = "select outcome from pgq_sql.heartbeat(1, 1, '5 hours')"
 
 
+@pytest.mark.fresh
 def test_heartbeat_that_began_before_the_expiry_is_lost(conn, connect):
     conn.execute(SHARED_CLOCK)
     inject(conn, redefine("_maintain_for_claim", "return true;"))

@@ -12,6 +12,8 @@ from support.postgres.servers import wait_until
 from support.postgres.sql import Call, scalar
 from support.schema.injection import BLOCK, blocked_call, inject, redefine, wrap
 
+pytestmark = pytest.mark.fresh
+
 ENQUEUE = "select job_id from pgq_sql.enqueue('q')"
 CLAIM = "select token from pgq_sql.claim('q', 'w')"
 ID_GAP = 1_000_000

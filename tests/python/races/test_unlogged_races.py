@@ -9,6 +9,8 @@ from support.postgres.servers import wait_for_lock, wait_until
 from support.postgres.sql import Call, scalar
 from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
+pytestmark = pytest.mark.fresh
+
 ENQUEUE = "select job_id from pgq_sql.enqueue('q')"
 LOSE_JOBS = "delete from pgq_sql.job; select setval('pgq_sql.lost_ids', 0, false)"
 ID_GAP = 1_000_000

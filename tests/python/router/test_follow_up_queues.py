@@ -20,7 +20,6 @@ def front(cluster):
 
 
 @pytest.mark.parametrize(("home", "other"), [(0, 1), (1, 0), (1, 2)])
-@pytest.mark.sample(3)
 def test_the_router_names_both_shards(cluster, front, home, other):
     cluster.place("orders", home)
     cluster.place("refunds", other)
@@ -56,7 +55,6 @@ def test_an_installation_without_a_number_may_be_a_shard(client):
 
 
 @pytest.mark.parametrize("direct", [False, True], ids=["router", "shard"])
-@pytest.mark.sample(2)
 def test_tasks_and_commands_keep_the_advice_about_shards(cluster, direct):
     cluster.place("orders", 1)
     cluster.place("refunds", 1)
@@ -95,7 +93,6 @@ def linked(cluster, front):
 
 @pytest.mark.usefixtures("linked")
 @pytest.mark.parametrize(("answer", "code", "shard"), [(b"n\n", 1, 1), (b"y\n", 0, 2)])
-@pytest.mark.sample(2)
 def test_a_move_asks_first(cluster, front, answer, code, shard):
     with on_a_terminal(cluster.dsn, "router", "move", "orders", "2") as (process, terminal):
         shown = read_until(terminal, b"leave 3 jobs and 1 schedule without a follow-up queue?")
@@ -109,7 +106,6 @@ def test_a_move_asks_first(cluster, front, answer, code, shard):
 
 @pytest.mark.usefixtures("linked")
 @pytest.mark.parametrize("words", ["orders refunds 2", "orders 2 --yes"])
-@pytest.mark.sample(2)
 def test_a_move_without_a_question(cluster, front, words):
     with on_a_terminal(cluster.dsn, "router", "move", *words.split()) as (process, _):
         assert process.wait(WAIT_TIMEOUT) == 0
@@ -118,7 +114,6 @@ def test_a_move_without_a_question(cluster, front, words):
 
 @pytest.mark.usefixtures("linked")
 @pytest.mark.parametrize("queue", ["orders", "refunds"])
-@pytest.mark.sample(2)
 def test_a_move_that_cannot_ask_refuses(cluster, front, queue):
     error = pgq(cluster.dsn, "router", "move", queue, "2", fails=True).err
     assert "cannot move a queue apart from its follow-up queue" in error

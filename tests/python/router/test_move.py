@@ -152,7 +152,6 @@ def test_outbox_delivers_once_across_a_move_while_a_shard_is_down(cluster, clien
         ("schedule('s', 'other', '@daily')", "select queue from pgq_sql.schedules", [("other",)]),
     ],
 )
-@pytest.mark.sample(2)
 def test_calls_for_all_shards_wait_until_the_old_copy_is_gone(
     cluster, clients, monkeypatch, call, query, expected
 ):
@@ -223,7 +222,6 @@ def test_rejected_move_changes_nothing(cluster, clients, monkeypatch):
         ("job", ["q", "letters", "alerts"], None),
     ],
 )
-@pytest.mark.sample(3)
 def test_a_move_names_the_on_failure_queue_first(cluster, clients, holder, moved, staying):
     front, old, _ = clients
     cluster.place("alerts", 1)

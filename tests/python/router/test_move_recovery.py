@@ -270,6 +270,7 @@ def timeouts_of(conn):
     return conn.execute(query).fetchall()
 
 
+@pytest.mark.fresh
 def test_move_lifts_the_timeouts_in_each_transaction(cluster):
     fill(cluster)
     set_timeouts(cluster, "'1h'")

@@ -112,6 +112,7 @@ def test_adding_and_replacing_shards(cluster, server, template, database, empty_
         assert client.queue_shard("zero").conninfo.count(dbname_of(cluster.shards[0])) == 1
 
 
+@pytest.mark.fresh
 def test_grant_warns_of_a_shard_that_rejects_the_login(member, cluster, server):
     server.execute(f"alter role {member} password 'secret'")
     command = ("router", "grant", member, "producer", "--password-stdin")
@@ -128,6 +129,7 @@ def test_install_rejects_a_schema_in_use(router_server, database):
             router.install(router_server.dsn(name), database)
 
 
+@pytest.mark.fresh
 def test_a_role_reaches_the_shards_as_itself(member, cluster, server, template):
     password = "it's \\ x"
     dsn = make_conninfo(cluster.dsn, user=member, password=password)
@@ -171,6 +173,7 @@ def test_a_role_reaches_the_shards_as_itself(member, cluster, server, template):
         router.shards(dsn)
 
 
+@pytest.mark.fresh
 def test_a_role_does_not_inherit_from_another_with_its_oid(member, cluster):
     """A dump has only the OID of a dropped role, and another role can have it after a restore."""
     router.grant(cluster.dsn, member, ["admin"], password="secret")

@@ -168,7 +168,6 @@ def test_a_move_is_undone_if_the_limits_change(cluster, front, monkeypatch):
 
 @pytest.mark.usefixtures("front")
 @pytest.mark.parametrize("routed", [True, False])
-@pytest.mark.sample(2)
 def test_a_pause_during_the_copy_is_not_lost(cluster, connect, monkeypatch, routed):
     dsn = cluster.dsn if routed else cluster.shards[1]
     pausing, copy, calls = connect(dsn), MoveShard.copy_imported_jobs, []

@@ -261,6 +261,7 @@ def run(conn, call, ids):
     return names, types, [list(map(comparable, names, row)) for row in cursor]
 
 
+@pytest.mark.fresh
 def test_calls_match_one_server(cluster, conn, connect):
     for queue, shard in {"b": 1, "c": 2, "c.dead": 2}.items():
         router.place(cluster.dsn, queue, shard)

@@ -8,8 +8,6 @@ from support.pages import set_clock
 from support.postgres.sql import scalar
 from support.schema.injection import divide, inject
 
-pytest_plugins = ["support.integrations.clock"]
-
 CHAIN = {
     "queue": "q",
     "payload": "c",

@@ -6,6 +6,8 @@ import pytest
 from pgq_sql._schema import _install
 from support.postgres.servers import ROOT
 
+pytestmark = pytest.mark.fresh
+
 CLAIM = "select token >> 32 from {0}.enqueue('q'), lateral {0}.claim('q', outcome)"
 
 

@@ -149,7 +149,6 @@ def cells():
 
 
 @pytest.mark.parametrize(("operation", "feature"), list(cells()))
-@pytest.mark.sample(4)
 def test_cell(request, shards, operation, feature):
     if operation.needs_router:
         request.getfixturevalue("routed")

@@ -4,7 +4,6 @@ import re
 
 import pytest
 
-from support.fixtures import dbname_of
 from support.schema import pgtap
 
 PASSING = [
@@ -70,8 +69,9 @@ def template(server, template):
 
 
 @pytest.mark.parametrize("path", pgtap.FILES, ids=lambda path: f"{path.parent.name}/{path.stem}")
-def test_pgtap(path, server, database, record_property):
-    record_property("assertions", pgtap.run(path, server.script_dsn(dbname_of(database))))
+def test_pgtap(path, server, template, lend, record_property):
+    with lend(template) as dsn:
+        record_property("assertions", pgtap.run(path, server.script_dsn(dsn)))
 
 
 def use_fallback(admin):

@@ -14,8 +14,6 @@ from support.commands.cli import pgq
 from support.pages import set_clock
 from support.schema.cost import buffers
 
-pytest_plugins = ["support.integrations.clock"]
-
 DAY = timedelta(days=1)
 ODD = "it's \\ \"odd\" .find_jobs('&"
 

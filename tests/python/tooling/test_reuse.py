@@ -41,7 +41,17 @@ def test_a_change_does_not_reach_the_next_test(lend, template, change, query):
     assert results[0] == results[1]
 
 
-def test_a_test_gets_no_session_twice(server, database):
+def test_a_session_does_not_keep_a_removed_default(lend, template):
+    with lend(template) as dsn, psycopg.connect(dsn, autocommit=True) as conn:
+        conn.execute(f"alter database {dbname_of(dsn)} set work_mem = '77MB'")
+        with psycopg.connect(dsn, autocommit=True) as changed:
+            assert scalar(changed, "show work_mem") == "77MB"
+            conn.execute(f"alter database {dbname_of(dsn)} reset all")
+    with lend(template) as dsn, psycopg.connect(dsn) as one, psycopg.connect(dsn) as other:
+        assert "77MB" not in (scalar(one, "show work_mem"), scalar(other, "show work_mem"))
+
+
+def test_a_new_connection_has_another_session(server, database):
     pids = set()
     for _ in range(3):
         with psycopg.connect(database) as conn:

@@ -72,14 +72,12 @@ def test_the_lifespan_surrounds_the_tasks(way, tasks, client, database, events):
         tasks.state()
 
 
-@pytest.mark.sample(2)
 def test_each_child_has_its_own_run(tasks, client, database, events):
     run("child", tasks, client, database, max_jobs_per_process=1)
     assert list(events().values())[:2] == [["start", one, "stop"] for one in ("plain", "coroutine")]
 
 
 @pytest.mark.parametrize("way", WAYS)
-@pytest.mark.sample(5)
 def test_a_failed_start_claims_no_job(way, tasks, client, database, conn, events, monkeypatch):
     monkeypatch.setenv("LIFESPAN_FAILS", "start")
     with pytest.raises(InvalidState, match="at start-up: OSError: no mail server") as caught:
@@ -91,7 +89,6 @@ def test_a_failed_start_claims_no_job(way, tasks, client, database, conn, events
 
 
 @pytest.mark.parametrize("way", WAYS)
-@pytest.mark.sample(5)
 def test_a_failed_shutdown_is_reported(way, tasks, client, database, events, monkeypatch, caplog):
     monkeypatch.setenv("LIFESPAN_FAILS", "stop")
     message = "the lifespan failed at shutdown: OSError"
@@ -102,7 +99,6 @@ def test_a_failed_shutdown_is_reported(way, tasks, client, database, events, mon
 
 
 @pytest.mark.parametrize("way", ["child", "async_child"])
-@pytest.mark.sample(2)
 def test_a_failure_in_an_idle_child_fails_no_job(way, client, database, events, caplog):
     tasks = app.failing_tasks
 

@@ -15,8 +15,6 @@ from pgq_sql.web import create_app
 from support.pages import set_clock
 from support.worker.workers import WAIT_TIMEOUT
 
-pytest_plugins = ["support.integrations.clock"]
-
 HOUR = timedelta(hours=1)
 
 

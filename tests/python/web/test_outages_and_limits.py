@@ -10,8 +10,6 @@ from starlette.testclient import TestClient
 from pgq_sql.web import create_app
 from support.pages import set_clock
 
-pytest_plugins = ["support.integrations.clock"]
-
 HOUR = timedelta(hours=1)
 KINDS = pytest.mark.parametrize("kind", ["sequences", "tenants", "ungrouped"])
 

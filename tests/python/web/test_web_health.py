@@ -13,8 +13,6 @@ from pgq_sql.web import create_app
 from support.integrations.web import all_pages
 from support.pages import set_clock
 
-pytest_plugins = ["support.integrations.clock"]
-
 HOUR = timedelta(hours=1)
 
 

@@ -27,7 +27,6 @@ AT_ONCE = timedelta(0)
 
 
 @pytest.mark.parametrize("announce_stop", [True, False])
-@pytest.mark.sample(2)
 def test_in_a_program_that_lives_on_the_lease_expires_without_an_attempt(
     client, conn, monkeypatch, announce_stop
 ):
@@ -162,7 +161,6 @@ COMMAND = "-m", "pgq_sql", "worker", "app:tasks", "--drain-timeout", "0s"
         ("sync", COMMAND, "time_out", ("scheduled", 1)),
     ],
 )
-@pytest.mark.sample(2)
 def test_the_job_is_settled_after_the_exit_hooks(
     client, conn, database, tmp_path, kind, command, task, expected
 ):

@@ -20,6 +20,8 @@ from support.worker.workers import (
     wait_until_listening,
 )
 
+pytestmark = pytest.mark.fresh
+
 WATCHED = """
 select array(select name::text from pgq_sql.queue
   where current and not pgq_sql._no_idle_consumer(id) order by 1)"""

@@ -43,7 +43,6 @@ def test_a_worker_without_children_prints_the_stack(crash):
 
 
 @pytest.mark.parametrize("option", ["--processes=1", "--concurrency=1"])
-@pytest.mark.sample(2)
 def test_the_applications_faulthandler_stays(crash, tmp_path, option):
     setup = "if not faulthandler.is_enabled(): faulthandler.enable(open('faults', 'a'))"
     assert "decode_image" not in crash(option, setup)

@@ -163,6 +163,7 @@ def test_a_worker_creates_the_limits_before_the_queues(client, caplog, create_qu
     assert messages(caplog.records, logging.WARNING) == []
 
 
+@pytest.mark.fresh
 def test_a_shard_gets_no_limit_that_may_belong_to_another(client, conn):
     conn.execute("select pgq_sql.set_shard(1)")
     application(client, DECLARATIONS["limit api"]).worker(["q"]).run(until_idle=True)

@@ -112,12 +112,14 @@ def test_until_idle_without_admin_runs_the_jobs_that_exist(limited):
     assert tasks.worker().run(until_idle=True).acked == 1
 
 
+@pytest.mark.fresh
 def test_a_shard_gets_no_queue_that_may_belong_to_another(client, conn):
     conn.execute("select pgq_sql.set_shard(1)")
     application(client).worker(["q"]).run(until_idle=True)
     assert (set(attempts(conn)), schedules(conn)) == ({"q"}, {"early"})
 
 
+@pytest.mark.fresh
 def test_a_schedule_that_now_names_a_queue_of_another_shard_stops_on_this_one(client, conn):
     conn.execute("select pgq_sql.set_shard(1)")
     before = Tasks(client)

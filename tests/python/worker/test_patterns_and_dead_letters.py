@@ -67,6 +67,7 @@ def test_a_running_worker_leaves_a_new_dead_letter_queue(client):
     assert record.payloads == [1, 2, 2, 2]
 
 
+@pytest.mark.fresh
 def test_a_pattern_finds_its_queues_although_another_claim_fails(client, conn):
     client.create_queue("named")
     client.enqueue("named", "rejected")

@@ -50,7 +50,6 @@ def test_releases_jobs_behind_slow_handlers(client, conn, database, kind, after_
 
 @both
 @pytest.mark.usefixtures("prefetch_releases", "after_fast_jobs")
-@pytest.mark.sample(2)
 def test_returned_jobs_keep_their_place_in_a_backlog(client, database, kind):
     client.enqueue_many("q", list(range(300)))
     work = Work()

@@ -139,7 +139,6 @@ def test_a_program_exits_with_its_own_status(client, conn, start, tmp_path):
 
 
 @pytest.mark.parametrize("handlers", ["LATER", "LATER_IN_LOOP"])
-@pytest.mark.sample(2)
 def test_without_a_signal_the_command_waits_for_threads(client, start, tmp_path, handlers):
     client.enqueue("q")
     with start(*PGQ, f"app:{handlers}", "--until-idle", "--drain-timeout=0s") as process:
@@ -194,7 +193,6 @@ async def nothing() -> None: ...
     ],
     ids=["import", "dsn", "processes", "running", "loop"],
 )
-@pytest.mark.sample(2)
 def test_an_error_limits_the_wait(client, start, tmp_path, code, arguments, status):
     client.enqueue("q", "unreadable")
     (tmp_path / "app.py").write_text(APP + ENDLESS + code)

@@ -132,7 +132,6 @@ def test_long_lines_stay_whole_on_a_pipe(run_command):
 
 
 @pytest.mark.parametrize("size", [50, 20_000])
-@pytest.mark.sample(2)
 def test_a_printed_line_is_written_at_once(run_program, size):
     # A datagram socket keeps the bounds of each write.
     reader, writer = socket.socketpair(type=socket.SOCK_DGRAM)
@@ -219,7 +218,6 @@ def test_a_rotating_file_of_the_import_loses_no_line(run_command, tmp_path):
 
 @pytest.mark.parametrize("kill", ["getpid", "getppid"], ids=["child", "parent"])
 @pytest.mark.parametrize("setup", ["", ROTATING], ids=["stderr", "rotating"])
-@pytest.mark.sample(3)
 def test_a_kill_loses_no_line(run_command, setup, kill):
     run_command(setup, together=1, size=50, kill=kill)
 
@@ -241,7 +239,6 @@ def test_the_lines_of_each_job_are_in_order_in_files_that_rotate(
 
 
 @pytest.mark.parametrize("count", [3, 200])
-@pytest.mark.sample(2)
 def test_each_line_before_a_kill_arrives(client, caplog, count):
     caplog.set_level(logging.INFO)
     client.enqueue("q", count, max_attempts=1)

@@ -41,7 +41,6 @@ def run_worker(request, database, tmp_path):
     )
 
 
-@pytest.mark.sample(2)
 def test_a_process_pool_neither_blocks_nor_stops_the_worker(client, run_worker):
     client.alter_queue("q", keep_done=timedelta(days=1))
     ids = [client.enqueue("q", "pool", group_key="in turn").job_id for _ in range(3)]

@@ -35,7 +35,6 @@ def renders(client, database, monkeypatch):
 @pytest.mark.usefixtures("renders")
 @pytest.mark.parametrize("options", [{}, {"processes": 2}])
 @pytest.mark.parametrize("name", ["gpu.a", "gpu.*"])
-@pytest.mark.sample(3)
 def test_a_limit_applies(conn, name, options):
     app.tasks.worker({name: Consumer(app.render, limit=1)}, **options).run(until_idle=True)
     assert results(conn) == [1] * 4
@@ -49,7 +48,6 @@ def test_a_limit_applies_to_an_async_worker(conn):
 
 @pytest.mark.usefixtures("renders")
 @pytest.mark.parametrize("arguments", [[], ["--processes=2"]])
-@pytest.mark.sample(2)
 def test_the_command_keeps_the_limits(conn, database, tmp_path, arguments):
     (tmp_path / "app.py").write_text(inspect.getsource(app))
     pgq(database, "worker", "app:worker", "--until-idle", *arguments, cwd=tmp_path)

@@ -3,8 +3,6 @@
 from contextlib import suppress
 from datetime import timedelta
 
-import pytest
-
 from support.postgres.servers import wait_until
 from support.worker import unusual_raisers
 from support.worker.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
@@ -91,6 +89,5 @@ def test_cases_are_registered():
 
 
 @both
-@pytest.mark.sample(2)
 def test_every_case_is_settled(client, conn, kind):
     assert run_cases(client, conn, kind, list(CASES)) == []

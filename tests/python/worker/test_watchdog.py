@@ -71,6 +71,7 @@ class TestWatchdog:
 
 
 class TestCallTimeout:
+    @pytest.mark.fresh
     def test_aborts_connection_and_cancels_statement(self, watchdog, connect, conn):
         blocked = connect()
         pid = blocked.info.backend_pid

@@ -20,6 +20,8 @@ from pgq_sql.worker._runtime._outage import MAX_CAUSES, Outage
 from support.postgres.servers import wait_until
 from support.worker.workers import WAIT_TIMEOUT, Record, kill, listening, messages, running
 
+pytestmark = pytest.mark.fresh
+
 RENAME = "select set_config('application_name', current_setting('application_name') || '!', false)"
 
 

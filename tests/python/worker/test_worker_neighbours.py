@@ -106,6 +106,7 @@ class TestLocks:
             holder.rollback()
             wait_until(lambda: worker.report.acked + worker.report.lost == 8, WAIT_TIMEOUT)
 
+    @pytest.mark.fresh
     def test_a_brief_lock_does_not_wait_for_a_lasting_one(self, client, conn, connect):
         added = client.enqueue_many("q", [0, 1], visibility_timeout=60 * SECOND)
         lasting, brief = (one.job_id for one in added)

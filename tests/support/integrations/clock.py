@@ -1,13 +1,9 @@
-"""A pytest plugin with a database whose clock `pages.set_clock` sets without replacing a function.
+"""A clock that `pages.set_clock` sets without replacing a function.
 
 Replacing `_now` discards the plans of all functions, and keeps later tests from using the database.
-A file of tests names this module in `pytest_plugins`, and overrides `database`.
-
-In this database, doctor also skips its checks of the catalog, which take most of a call's time.
 """
 
 import psycopg
-import pytest
 
 from support.postgres.servers import ROOT
 
@@ -26,19 +22,9 @@ INSTALL = """
     )"""
 
 
-@pytest.fixture(scope="session")
-def template_with_settable_clock(server, template):
-    """The name of a database with the schema and this clock, which shows the real time at first."""
-    with server.database(template, prefix="pgq_template") as name:
-        with psycopg.connect(server.dsn(name, server.owner)) as conn:
-            conn.execute(INSTALL)
-            conn.execute("set search_path = pgq_sql")
-            conn.execute(NO_CATALOG_CHECKS.read_bytes())
-        yield name
-
-
-@pytest.fixture
-def database_with_settable_clock(clone, template_with_settable_clock):
-    """Like `database`, with this clock."""
-    with clone(template_with_settable_clock) as dsn:
-        yield dsn
+def install_settable_clock(dsn):
+    """Install the clock, which shows the real time at first, and skip doctor's catalog checks."""
+    with psycopg.connect(dsn) as conn:
+        conn.execute(INSTALL)
+        conn.execute("set search_path = pgq_sql")
+        conn.execute(NO_CATALOG_CHECKS.read_bytes())

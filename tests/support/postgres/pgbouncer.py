@@ -15,7 +15,7 @@ from urllib.parse import quote
 
 import psycopg
 
-from support.fixtures import CHOICE
+from support.fixtures import CHOICE, dbname_of
 from support.postgres.servers import Choice, Server, wait_until
 
 PROGRAM = shutil.which("pgbouncer", path=f"{os.environ.get('PATH', '')}:/usr/sbin")
@@ -151,8 +151,8 @@ class PooledServer(Server):
             return self.bouncer.dsn(dbname)
         return super().dsn(dbname, user, password)
 
-    def script_dsn(self, dbname):
-        return self.bouncer.dsn(dbname, self.user)
+    def script_dsn(self, dsn):
+        return self.bouncer.dsn(dbname_of(dsn), self.user)
 
     def sessions(self, dbname):
         """Return PgBouncer's clients, because its server connections outlive them."""

@@ -51,7 +51,6 @@ DROP_APPLICATION = """
 # TRUNCATE and VACUUM would invalidate the plans of the sessions.
 DELETE_ROWS = """
     do $$ declare name regclass; begin
-      set local session_replication_role = replica;
       foreach name in array '{{{tables}}}'::regclass[] loop
         if pg_relation_size(name) > 0 then
           execute format('delete from %s', name);
@@ -69,6 +68,7 @@ class Clone:
             self.name = stack.enter_context(server.database(template, prefix=PREFIX))
             self._conn = stack.enter_context(closing(server.admin(self.name)))
             self._conn.execute(f"set application_name = '{session_pool.IDLE}'")
+            self._conn.execute("set session_replication_role = replica")  # skips the foreign keys
             self._describe()
             self.close = stack.pop_all().close
 
@@ -148,7 +148,7 @@ def lender_for(server):
         path.chmod(0o777)  # Like the server's socket, it is protected by its directory.
         listener.listen()
         descriptor = listener.fileno()
-        arguments = (str(descriptor), server_path, server.owner, PREFIX)
+        arguments = (str(descriptor), server_path, PREFIX, server.owner, server.user)
         pool = subprocess.Popen(
             [sys.executable, "-I", session_pool.__file__, *arguments],
             bufsize=0,

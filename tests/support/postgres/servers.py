@@ -17,6 +17,7 @@ from urllib.parse import quote
 
 import psycopg
 from psycopg import sql
+from psycopg.conninfo import make_conninfo
 
 from pgq_sql._local_server._launcher import (
     LIBPQ_VARIABLES,
@@ -99,9 +100,9 @@ class Server:
             f"{quote(dbname, safe='')}?host={quote(self.host, safe='')}&port={self.port}"
         )
 
-    def script_dsn(self, dbname):
-        """Return the administrator's URI for scripts that keep no session state."""
-        return self.dsn(dbname)
+    def script_dsn(self, dsn):
+        """Return the administrator's login to the same database, for an SQL script."""
+        return make_conninfo(dsn, user=self.user, password=self.password)
 
     def admin(self, dbname="postgres"):
         """Open an autocommit connection as the administrator."""

@@ -2,14 +2,15 @@
 
 A new session compiles and plans each function that it calls, which costs more than most tests.
 Clients connect to this program's socket, and it forwards their bytes unchanged. If a client leaves
-outside a transaction, the session is reset and kept for a later test. Within one
-test, each connection still gets a session of its own.
+outside a transaction, the session is reset and kept for a later test. The first
+connections of a test still get different sessions, so a test notices a needless reconnection.
 
 The arguments are the descriptor of a listening socket, the path of the server's socket, and the
-role and the prefix of the databases whose sessions are kept. Each line on standard input begins a
+prefix of the databases and the roles whose sessions are kept. Each line on standard input begins a
 test, and is answered with a line. The program ends with its input.
 """
 
+import re
 import socket
 import sys
 import threading
@@ -22,20 +23,29 @@ IDLE = "kept for another test"
 MAX_IDLE = 24
 """Well below max_connections, and more than nearly every test opens."""
 
+DIFFERENT_SESSIONS = 8
+"""After this many connections, a test may get a session that it has already used."""
+
+DEFAULT_LABEL = re.compile(rb"\S*:\d+:[0-9a-f]{8}$")
+"""The random part of a worker's application_name.
+
+A client gets a session that began with the same parameters, because RESET ALL returns to those.
+Only this part may differ.
+"""
+
 PROTOCOL_3 = b"\0\3"
-AUTHENTICATED = b"R\0\0\0\x08\0\0\0\0"
 READY = b"Z\0\0\0\5I"
 TERMINATE = b"X\0\0\0\4"
 
 # DISCARD ALL would also drop the plans. A session that ends reports its statistics too.
-RESET = f"""
+RESET = b"""
     close all; reset session authorization; reset all; deallocate all; unlisten *; discard temp;
-    discard sequences; select pg_advisory_unlock_all(), pg_stat_force_next_flush();
-    set application_name = '{IDLE}'""".encode()
+    discard sequences; select pg_advisory_unlock_all(), pg_stat_force_next_flush();"""
 
-# Only a new session gets the values of ALTER DATABASE ... SET and ALTER ROLE ... SET.
-RESUME = b"""
-    select set_config('application_name', $name$%s$name$, false)
+# A session keeps the values that ALTER DATABASE ... SET and ALTER ROLE ... SET had at its start.
+# While there are any, this statement has no effect, and sessions are neither kept nor reused.
+RENAME = b"""
+    select set_config('application_name', $name$%s$name$, false), 'renamed'
     where not exists (select from pg_db_role_setting)"""
 
 
@@ -44,9 +54,19 @@ def message(kind, body):
     return kind + (len(body) + 4).to_bytes(4, "big") + body
 
 
+def query(text):
+    """Return the message that runs statements."""
+    return message(b"Q", text + b"\0")
+
+
 def name_report(name):
     """Return the message with which the server reports a new application_name."""
     return message(b"S", b"application_name\0%s\0" % name)
+
+
+def has_renamed(answer):
+    """Return whether the answer is complete, and has the row of `RENAME`."""
+    return answer.endswith(READY) and b"renamed" in answer
 
 
 def end(connection):
@@ -66,28 +86,29 @@ class Session:
         self.number = next(self._numbers)
         self.last_test = 0
         self.greeting = b""
-        """The server's answer to the startup message."""
+        """The server's answer to the startup message, without READY."""
         self.socket = socket.socket(socket.AF_UNIX)
         self.socket.connect(path)
 
+    def ask(self, request):
+        """Return the answer to a request. It lacks READY at its end if the session has ended."""
+        with suppress(OSError):
+            self.socket.sendall(request)
+        return self.read_answer()
+
     def read_answer(self, received=b""):
-        """Return the rest of an answer. It lacks READY at its end if the session has ended."""
         with suppress(OSError):
             while not received.endswith(READY) and (data := self.socket.recv(65536)):
                 received += data
         return received
 
-    def resume(self, name):
-        """Return the greeting for a new client, or None if the session cannot serve one."""
-        with suppress(OSError):
-            self.socket.sendall(message(b"Q", RESUME % name + b"\0"))
-        if self.read_answer().endswith(name_report(name) + READY):
-            return self.greeting.removesuffix(READY) + name_report(name) + READY
-        return None
+    def rename(self, name):
+        """Set application_name, and return whether the session may serve several clients."""
+        return has_renamed(self.ask(query(RENAME % name)))
 
-    def relay(self, client):
+    def relay(self, client, *, keep):
         """Forward bytes until one side ends. Return whether the session has been reset."""
-        is_idle = bool(self.greeting)
+        is_idle = keep
         is_resetting = False
 
         def forward_requests():
@@ -99,7 +120,7 @@ class Session:
             with suppress(OSError):
                 if is_idle:
                     is_resetting = True
-                    self.socket.sendall(message(b"Q", RESET + b"\0"))
+                    self.socket.sendall(query(RESET + RENAME % IDLE.encode()))
                 else:
                     self.socket.shutdown(socket.SHUT_RDWR)
 
@@ -107,10 +128,8 @@ class Session:
         with suppress(OSError):
             while data := self.socket.recv(65536):
                 if is_resetting:
-                    return self.read_answer(data).endswith(name_report(IDLE.encode()) + READY)
-                is_idle = data.endswith(READY)
-                if not self.greeting.endswith(READY):
-                    self.greeting += data
+                    return has_renamed(self.read_answer(data))
+                is_idle = keep and data.endswith(READY)
                 client.sendall(data)
         return False
 
@@ -118,63 +137,74 @@ class Session:
 class Pool:
     """The sessions that have no client."""
 
-    def __init__(self, path, role, prefix):
-        self._path, self._role, self._prefix = path, role, prefix
+    def __init__(self, path, prefix, roles):
+        self._path, self._prefix, self._roles = path, prefix, roles
         self._idle = []
-        self._test = 0
+        self._test = self._connections = 0
         self._lock = threading.Lock()
 
     def begin_test(self):
         """Make the sessions of the earlier tests available."""
         with self._lock:
             self._test += 1
+            self._connections = 0
 
     def serve(self, client):
         """Connect a client to a session until one of them ends."""
         with suppress(OSError):
             length = client.recv(4, socket.MSG_WAITALL)
             body = client.recv(max(int.from_bytes(length, "big") - 4, 0), socket.MSG_WAITALL)
-            # A request to cancel a statement has no parameters, so its session is not kept.
-            words = body[4:-2].split(b"\0") if body.startswith(PROTOCOL_3) else []
-            parameters = dict(zip(words[::2], words[1::2], strict=False))
-            name = parameters.pop(b"application_name", b"")
-            session, greeting = self._take(parameters, name)
+            session, greeting, keep = self._session_for(length + body)
             session.last_test = self._test
             is_reset = False
-            try:
-                if greeting:
-                    client.sendall(greeting)
-                else:
-                    session.socket.sendall(length + body)
-                is_reset = session.relay(client)
-            finally:
-                self._release(session, is_reset)
+            with suppress(OSError):
+                client.sendall(greeting)
+                is_reset = session.relay(client, keep=keep)
+            if is_reset:
+                self._keep(session)
+            else:
+                end(session.socket)
         end(client)
 
-    def _take(self, parameters, name):
-        while True:
-            with self._lock:
-                usable = [
-                    one
-                    for one in self._idle
-                    if one.parameters == parameters and one.last_test < self._test
-                ]
-                if not usable:
-                    break
-                # Similar tests open their connections in the same order and for the same calls.
-                session = min(usable, key=lambda one: one.number)
-                self._idle.remove(session)
-            if greeting := session.resume(name):
-                return session, greeting
-            end(session.socket)
-        return Session(self._path, parameters), None
+    def _session_for(self, startup):
+        """Return a session, the bytes for the client, and whether the session can be kept."""
+        # A request to cancel a statement has another code than the protocol, and no parameters.
+        words = startup[8:-2].split(b"\0") if startup[4:6] == PROTOCOL_3 else []
+        parameters = dict(zip(words[::2], words[1::2], strict=False))
+        role, database, name = (
+            parameters.get(one, b"") for one in (b"user", b"database", b"application_name")
+        )
+        if role not in self._roles or not database.startswith(self._prefix):
+            session = Session(self._path, parameters)
+            session.socket.sendall(startup)
+            return session, b"", False
 
-    def _release(self, session, is_reset):
-        role, database = (session.parameters.get(one, b"") for one in (b"user", b"database"))
-        is_wanted = role == self._role and database.startswith(self._prefix)
-        if not (is_reset and is_wanted and session.greeting.startswith(AUTHENTICATED)):
+        parameters[b"application_name"] = DEFAULT_LABEL.sub(b"", name)
+        with self._lock:
+            self._connections += 1
+            may_repeat = self._connections > DIFFERENT_SESSIONS
+        while session := self._take(parameters, may_repeat):
+            if session.rename(name):
+                return session, session.greeting + name_report(name) + READY, True
             end(session.socket)
-            return
+        session = Session(self._path, parameters)
+        greeting = session.ask(startup)
+        session.greeting = greeting.removesuffix(READY)
+        return session, greeting, session.rename(name)
+
+    def _take(self, parameters, may_repeat):
+        with self._lock:
+            usable = [
+                one
+                for one in self._idle
+                if one.parameters == parameters and (may_repeat or one.last_test < self._test)
+            ]
+            # Similar tests open their connections in the same order and for the same calls.
+            if session := min(usable, key=lambda one: one.number, default=None):
+                self._idle.remove(session)
+            return session
+
+    def _keep(self, session):
         with self._lock:
             self._idle.append(session)
             if len(self._idle) > MAX_IDLE:
@@ -183,9 +213,9 @@ class Pool:
                 end(unused.socket)
 
 
-def main(descriptor, path, role, prefix):
+def main(descriptor, path, prefix, *roles):
     listener = socket.socket(fileno=int(descriptor))
-    pool = Pool(path, role.encode(), prefix.encode())
+    pool = Pool(path, prefix.encode(), [role.encode() for role in roles])
 
     def accept():
         while True:

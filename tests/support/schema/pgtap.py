@@ -46,7 +46,9 @@ def load(conn, path=None):
 
 def run(path, dsn):
     """Run a test file, fail if it does not pass, and return the number of its assertions."""
-    command = [psql(), "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-f", path, dsn]
+    command = [psql(), "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1"]
+    # If the file created the temporary schema, its rollback would discard all plans of the session.
+    command += ["-c", "create temp table first (); drop table first", "-f", path, dsn]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
     tap = parse(done.stdout)
     problems = tap.problems

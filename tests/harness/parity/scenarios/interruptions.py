@@ -27,7 +27,7 @@ from harness.parity.scenario import (
 from pgq_sql import JobWaiting
 
 # On a busy machine, the timeout could come before the part that these scenarios test.
-TIMED = {"timed": True, "slow": True}
+TIMED = {"timed": True, "in_lab": True}
 LOST = {"hangs": True, "log": ["WARNING lease lost*"], "counts": "lost"}
 
 
@@ -171,7 +171,7 @@ def stop_worker():
 
 
 UNFINISHED = "WARNING the worker stops before the handler has finished"
-STOPS = {"stops_worker": True, "slow": True}
+STOPS = {"stops_worker": True, "in_lab": True}
 
 
 @scenario(

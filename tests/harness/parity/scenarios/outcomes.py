@@ -160,7 +160,7 @@ ABANDONED = {
     "options": {"visibility_timeout": timedelta(seconds=3)},
     "jobs": ["done 2"],
     "log": ["WARNING *abandon*"],
-    "slow": True,
+    "in_lab": True,
 }
 
 
