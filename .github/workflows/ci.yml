@@ -30,7 +30,7 @@ jobs:
       matrix:
         stage: ${{ fromJSON(needs.stages.outputs.names) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     container:
       image: debian:12
       # The tests wait for killed processes to disappear, which needs an init process. PostgreSQL

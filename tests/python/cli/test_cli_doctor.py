@@ -28,7 +28,6 @@ def test_healthy_database(database):
     assert doctor(database) == []
 
 
-@pytest.mark.fresh
 def test_error_finding_exits_with_1(database, conn):
     conn.execute(
         "create or replace function pgq_sql.pause_queue(queue text) returns boolean"

@@ -87,7 +87,6 @@ class TestErrors:
     @pytest.mark.parametrize(
         ("release", "hint"), [("0000", "Stop the producers"), ("9999", "Upgrade the package")]
     )
-    @pytest.mark.fresh
     def test_other_release(self, client, conn, release, hint):
         body = f"'begin return ''{release}''; end'"
         conn.execute(

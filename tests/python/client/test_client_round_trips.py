@@ -77,7 +77,6 @@ def test_an_export_fetches_many_short_lines_at_once(client, counted, trips, conn
     assert trips.total <= 10, str(trips)
 
 
-@pytest.mark.fresh
 def test_an_export_holds_few_long_lines_even_after_short_ones(client, conn):
     conn.execute("""
         create or replace function pgq_sql.export_jobs(

@@ -10,8 +10,6 @@ from harness.load.actor_pool import ActorPool
 from support.postgres.sql import scalar
 from support.schema.injection import inject, insert_at, wrap
 
-pytestmark = pytest.mark.fresh
-
 SLOTS = {"a": 3, "b": 3, "own": 2}
 JOBS = 240
 DELAY = "perform pg_sleep(random() * 0.01) where random() < 0.2;"

@@ -13,7 +13,8 @@ import pytest
 from pgq_sql import Client, DeadLetter, Snooze
 from support.postgres.servers import wait_until
 from support.worker.handlers import HOUR, WAIT_TIMEOUT, every_drain
-from support.worker.modes import MODES, task
+from support.worker.mode_tasks import task
+from support.worker.modes import MODES
 
 WORKERS = [mode for mode in MODES if not mode.is_drain]
 

@@ -12,8 +12,6 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from support.fixtures import dbname_of
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
 
-pytestmark = pytest.mark.fresh
-
 STATE = """select current_setting('role'), current_setting('search_path'),
     current_setting('application_name'), current_setting('client_encoding'),
     current_setting('TimeZone')"""

@@ -13,7 +13,8 @@ from pgq_sql.client._async import connections as async_connections
 from pgq_sql.client._sync import connections
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
-from support.worker.modes import Mode, async_task, task
+from support.worker.mode_tasks import async_task, task
+from support.worker.modes import Mode
 from support.worker.workers import WAIT_TIMEOUT, running
 
 pytestmark = pytest.mark.fresh

@@ -67,7 +67,6 @@ def test_a_replay_above_read_committed_warns_about_signals(sessions):
     ]
 
 
-@pytest.mark.fresh
 def test_a_dead_letter_that_is_claimed_during_a_replay_stays(sessions):
     first, second = sessions
     inject(first, wrap("_dead_tree_ids", after=BLOCK))

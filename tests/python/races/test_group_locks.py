@@ -6,8 +6,6 @@ from support.postgres.sql import scalar
 from support.schema.groups import CONSUME, GROUP_LOCKS, PARKED, fill, prepare, stop_groups
 from support.schema.injection import BLOCK, blocked_call, inject, insert_at
 
-pytestmark = pytest.mark.fresh
-
 LOCK_GROUP = """select pg_advisory_xact_lock(
     pgq_sql._group_lock_key((pgq_sql._find_queue('q')).id, 'g1'))"""
 PARK = """select pgq_sql._park_blocked_groups(
@@ -83,6 +81,7 @@ def test_sweep_does_not_wait_for_the_position_of_another(queue, connect):
     assert scalar(queue, "select count(*) from group_sweep") == 2
 
 
+@pytest.mark.fresh
 def test_parking_locks_each_paused_group_that_it_holds(queue):
     fill(queue, 20)
     fill(queue, 20)

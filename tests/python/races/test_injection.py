@@ -62,7 +62,6 @@ def test_unknown_target_is_rejected(stage, change):
         inject(stage.conn, change("unknown", "null;"))
 
 
-@pytest.mark.fresh
 def test_changes_to_one_function_combine(conn):
     inject(
         conn,

@@ -50,7 +50,6 @@ def test_producer_during_an_uncommitted_removal(conn, connect, end):
 
 
 @pytest.mark.parametrize("commits_first", [False, True])
-@pytest.mark.fresh
 def test_producer_just_before_the_rows_are_locked(conn, connect, commits_first):
     inject(conn, insert_at("lane lock", BLOCK))
     producer = connect(autocommit=commits_first)
@@ -119,7 +118,6 @@ def test_blocking_dead_job_is_redriven_into_a_removed_lane(conn, priority):
     assert claim(conn) == [second]
 
 
-@pytest.mark.fresh
 def test_claim_sees_a_slot_holder_in_a_lane_added_during_the_claim(conn, connect):
     assert scalar(conn, REMOVE) == 10
     producer = connect(autocommit=False)

@@ -6,8 +6,6 @@ import pytest
 from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, redefine
 
-pytestmark = pytest.mark.fresh
-
 CLAIM = """
 select outcome, extract(epoch from run_at - observed_at)::float8
 from settle_and_claim('{q}', %s, options => '{"next_claim": true, "expect_commits": true}')"""

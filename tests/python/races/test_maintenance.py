@@ -11,8 +11,6 @@ import pytest
 from harness.races.interleaving import CLOCK, run_step
 from support.postgres.sql import scalar
 
-pytestmark = pytest.mark.fresh
-
 
 @pytest.fixture
 def conn(conn):

@@ -25,7 +25,6 @@ def test_a_copied_row_stays_as_it_is_until_the_move_ends(stage, row):
     stage.race(RACES[row])
 
 
-@pytest.mark.fresh
 def test_a_late_job_is_locked_before_it_is_dead_lettered(conn, connect):
     """_lock_for_move misses the job, as it does one that is committed after its snapshot."""
     inject(conn, redefine("_lock_for_move", "return;"), wrap("_dead_letter_jobs", before=BLOCK))

@@ -43,7 +43,6 @@ def running_and_parked(conn):
     return first, second
 
 
-@pytest.mark.fresh
 def test_job_unparked_during_a_claim_is_not_overtaken(queue, connect):
     """The claim read its clock before the unpark, so it does not see that job as due."""
     inject(queue, insert_at("grouped claim update", BLOCK))
@@ -71,7 +70,6 @@ def test_older_job_commits_while_a_claim_is_open(queue, connect, locks):
     assert scalar(queue, CLAIM) == (None if locks else older)
 
 
-@pytest.mark.fresh
 def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
     """The claim evaluates a group with a clock value read under the group's lock."""
     inject(
@@ -90,7 +88,6 @@ BLOCK_AFTER_SCAN = wrap("_scan_by_run_time", after=BLOCK)
 
 
 @pytest.mark.parametrize("reads", [True, False], ids=["unchanged", "with a stale clock"])
-@pytest.mark.fresh
 def test_lease_starts_after_the_claim_has_its_locks(queue, connect, reads):
     """With an earlier start, the job would leave the rate_limit window too soon."""
     if not reads:
@@ -103,7 +100,6 @@ def test_lease_starts_after_the_claim_has_its_locks(queue, connect, reads):
     assert (claim.end() > locked_at) is reads
 
 
-@pytest.mark.fresh
 def test_claim_skips_a_candidate_that_was_claimed_after_the_scan(queue, connect):
     inject(queue, BLOCK_AFTER_SCAN)
     first, second = scalar(queue, ENQUEUE_UNGROUPED), scalar(queue, ENQUEUE_UNGROUPED)
@@ -113,7 +109,6 @@ def test_claim_skips_a_candidate_that_was_claimed_after_the_scan(queue, connect)
     assert claim.end() == second
 
 
-@pytest.mark.fresh
 def test_claim_skips_a_candidate_that_changed_its_group(queue, connect):
     """The claim evaluated the old group, and the new group may have no free slot."""
     keyed = "select outcome from pgq_sql.enqueue('q', group_key => %s, dedup_key => 'k'"
@@ -128,7 +123,6 @@ def test_claim_skips_a_candidate_that_changed_its_group(queue, connect):
     assert scalar(queue, CLAIM) == 2
 
 
-@pytest.mark.fresh
 def test_reclaimed_job_counts_once_towards_max_running(queue, connect):
     """The claim counts the job as running, then claims it after a concurrent release."""
     inject(queue, BLOCK_AFTER_SCAN)
@@ -143,7 +137,6 @@ def test_reclaimed_job_counts_once_towards_max_running(queue, connect):
     assert scalar(queue, CLAIM) == third
 
 
-@pytest.mark.fresh
 def test_sweep_keeps_a_lease_renewed_after_its_snapshot(queue, connect):
     """The sweep finds an expired lease past the head and must check it again under the lock."""
     queue.execute(CLOCK.read_bytes())
@@ -160,7 +153,6 @@ def test_sweep_keeps_a_lease_renewed_after_its_snapshot(queue, connect):
     assert sweep.end() == 0
 
 
-@pytest.mark.fresh
 def test_sweep_keeps_a_lease_below_the_head_that_was_renewed_after_its_snapshot(queue, connect):
     queue.execute(CLOCK.read_bytes())
     first = scalar(queue, "select job_id from pgq_sql.enqueue('q', max_attempts => 1)")
@@ -181,7 +173,6 @@ def test_sweep_keeps_a_lease_below_the_head_that_was_renewed_after_its_snapshot(
     assert sweep.end() == 0
 
 
-@pytest.mark.fresh
 def test_watermark_does_not_pass_a_job_that_a_sweep_recovers(queue, connect):
     """The job's new run_at must be read after the sweep registers as a producer."""
     inject(queue, NO_SWEEP, wrap("_register_producer", before=BLOCK))
@@ -198,7 +189,6 @@ def test_watermark_does_not_pass_a_job_that_a_sweep_recovers(queue, connect):
     assert scalar(queue, CLAIM) == job
 
 
-@pytest.mark.fresh
 def test_watermark_does_not_pass_a_late_job_that_a_sweep_requeues(queue, connect):
     """The job is late because a claim whose clock is ahead has moved the head."""
     queue.execute(CLOCK.read_bytes())
@@ -219,7 +209,6 @@ def test_watermark_does_not_pass_a_late_job_that_a_sweep_requeues(queue, connect
     assert scalar(queue, CLAIM) == job
 
 
-@pytest.mark.fresh
 def test_dependency_finishes_between_validation_and_linking(queue, connect):
     inject(queue, wrap("_require_live_jobs", after=BLOCK))
     first = scalar(queue, ENQUEUE)
@@ -260,7 +249,6 @@ def test_job_is_locked_when_its_group_slot_becomes_free(queue, connect, step, en
     wait_until(found, 5)
 
 
-@pytest.mark.fresh
 def test_no_job_is_parked_behind_a_parent_that_gave_up_its_slot(queue, connect):
     """The claim saw the parent as the slot holder before the ack parked it behind its child."""
     inject(queue, insert_at("flag slot holders", BLOCK))
@@ -273,7 +261,6 @@ def test_no_job_is_parked_behind_a_parent_that_gave_up_its_slot(queue, connect):
     assert child in (claim.end(), scalar(queue, CLAIM))
 
 
-@pytest.mark.fresh
 def test_requeued_late_job_holds_no_group_slot(queue, connect):
     """After the late job expires, a lock on its row must not delay the next job."""
     queue.execute(CLOCK.read_bytes())

@@ -5,8 +5,6 @@ import pytest
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine
 
-pytestmark = pytest.mark.fresh
-
 ENQUEUE = "select statement_timestamp() from pgq_sql.enqueue('q')"
 LOCKS_ARE_FREE = """
 select array[_lock_is_free(_lane_lock_key(lane)), _lock_is_free(_bucket_lock_key(lane, %s))]

@@ -16,8 +16,6 @@ from support.schema.injection import (
 )
 from support.schema.watermarks import advance_watermark, claim
 
-pytestmark = pytest.mark.fresh
-
 WAIT = "outcome from wait_for(1, 1, 'go')"
 SIGNAL = "signal(1, 'go')"
 HEARTBEAT = "heartbeat(1, 1)"

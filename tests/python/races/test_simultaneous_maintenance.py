@@ -5,8 +5,6 @@ import pytest
 from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, redefine
 
-pytestmark = pytest.mark.fresh
-
 CLAIM = "select count(*), pg_current_xact_id_if_assigned() is not null from claim('q', 'w')"
 
 

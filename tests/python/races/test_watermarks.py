@@ -18,8 +18,6 @@ from support.schema.injection import (
 )
 from support.schema.watermarks import ENQUEUE, advance_watermark, claim, wait_for_next_bucket
 
-pytestmark = pytest.mark.fresh
-
 
 def producer_still_open(conn, producer):
     """A job commits after newer jobs have been claimed."""

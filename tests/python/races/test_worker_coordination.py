@@ -12,7 +12,6 @@ DECLARE = f"select outcome from pgq_sql.declare_schedules(%s, {LIST})"
 REPORT = f"select pgq_sql.report_schedules('w', '{{q}}', {LIST}, 'app')"
 
 
-@pytest.mark.fresh
 def test_one_of_two_concurrent_callers_reserves_the_sweep(conn, connect):
     inject(conn, wrap("_record_sweep", before=BLOCK))
     with blocked_call(conn, connect(), RESERVE) as first:

@@ -9,6 +9,8 @@ import re
 import psycopg
 import pytest
 
+pytestmark = pytest.mark.fresh
+
 FIND = "select job_id from find_jobs(%s)"
 CHANGE = "select job_id from change_jobs('suspend', %s)"
 BATCH = "select job_id from enqueue_many('q', array['1']::jsonb[], options => %s)"

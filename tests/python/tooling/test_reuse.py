@@ -17,6 +17,11 @@ CHANGES = {
         "alter function pgq_sql._now stable",
         "select pg_get_functiondef('pgq_sql._now'::regproc)",
     ),
+    "privilege on a function": (
+        "grant execute on function pgq_sql._now to public",
+        "select has_function_privilege('pg_monitor', 'pgq_sql._now()', 'execute')",
+    ),
+    "schema": ("create schema shop", "select to_regnamespace('shop')"),
     "privilege": (
         "grant select on pgq_sql.job to public",
         "select has_table_privilege('pg_monitor', 'pgq_sql.job', 'select')",

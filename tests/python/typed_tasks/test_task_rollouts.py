@@ -411,7 +411,6 @@ def test_the_hour_starts_at_the_first_postponement_and_after_a_redrive(client, c
     assert len(client.get_job_errors(job.job_id)) == 4
 
 
-@pytest.mark.fresh
 def test_a_run_on_a_new_worker_ends_the_hour(client, conn):
     old, _, mail = releases(client)
     mail.enqueue("ada", lang="de")
@@ -422,7 +421,6 @@ def test_a_run_on_a_new_worker_ends_the_hour(client, conn):
     assert work_at(conn, old, 120).retried == 1
 
 
-@pytest.mark.fresh
 def test_a_task_that_is_unknown_for_a_day_uses_attempts(client, conn):
     old, _, _ = releases(client)
     job = client.enqueue("q", {}, headers={"task": "os.getpid"}, max_attempts=2)

@@ -84,7 +84,7 @@ def fan_out(items: list[int]) -> None:
 @pytest.fixture(autouse=True)
 def bound(client, monkeypatch):
     client.alter_queue(QUEUE, keep_done=HOUR)
-    monkeypatch.setattr("support.worker.modes.tasks", tasks)
+    monkeypatch.setattr("support.worker.mode_tasks.tasks", tasks)
     with tasks.bind(client):
         yield
 

@@ -71,7 +71,7 @@ def bound(client, conn, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)  # for the tasks of a child process
     client.alter_queue(QUEUE, keep_done=HOUR, retry_delay=HOUR)
     conn.execute("create table invoices (cents int)")
-    monkeypatch.setattr("support.worker.modes.tasks", tasks)
+    monkeypatch.setattr("support.worker.mode_tasks.tasks", tasks)
     with tasks.bind(client):
         yield
 

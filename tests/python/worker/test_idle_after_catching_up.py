@@ -22,7 +22,6 @@ def test_follow_up_of_a_job_within_an_expired_backlog(client, conn, consume):
     assert consume(client, {"alerts": repr, "q": repr}).acked == 1
 
 
-@pytest.mark.fresh
 def test_a_head_that_has_just_moved_does_not_put_off_the_expiry(client, conn):
     """A head moves at most once in 50 ms, and this clock runs a hundred times slower."""
     client.create_queue("alerts")

@@ -68,7 +68,6 @@ def test_short_lived_worker_catches_up_with_the_worker_capability(client, conn, 
     assert dead_jobs(conn) == 0
 
 
-@pytest.mark.fresh
 def test_short_lived_worker_asks_before_its_first_turn(client, conn, database, monkeypatch):
     set_timings(monkeypatch, first_sweep=NEVER)
     add_old_dead_jobs(client, conn, 1)
@@ -125,7 +124,6 @@ def test_open_reservation_blocks_no_later_turn(client, conn):
         assert not client.reserve_sweep(HOUR)
 
 
-@pytest.mark.fresh
 def test_blocked_sweep_delays_neither_jobs_nor_exit(client, conn, caplog):
     replace_history_sweep(conn, "perform pg_advisory_xact_lock(7)")
     record = Record()
@@ -139,7 +137,6 @@ def test_blocked_sweep_delays_neither_jobs_nor_exit(client, conn, caplog):
     assert messages(caplog.records, logging.WARNING) == []
 
 
-@pytest.mark.fresh
 def test_wait_of_a_short_lived_worker_is_limited(client, conn, monkeypatch):
     set_timings(monkeypatch, final_sweep_timeout=0.05, long_call_timeout=NEVER)
     replace_history_sweep(conn, "perform pg_advisory_xact_lock(7)")
@@ -150,7 +147,6 @@ def test_wait_of_a_short_lived_worker_is_limited(client, conn, monkeypatch):
 
 
 @pytest.mark.parametrize(("brings_jobs", "left"), [(True, 0), (False, 1)])
-@pytest.mark.fresh
 def test_wait_starts_again_while_the_sweep_brings_jobs(
     client, conn, connect, database, monkeypatch, brings_jobs, left
 ):
@@ -189,7 +185,6 @@ def test_a_refused_connection_does_not_waste_the_turn(client, conn, monkeypatch)
     assert dead_jobs(conn) == 0
 
 
-@pytest.mark.fresh
 def test_failing_sweep_is_logged_once(client, conn, caplog):
     replace_history_sweep(conn, "raise query_canceled")
     worker = Worker(client, {"q": repr}, sweep_interval=OFTEN)

@@ -1,7 +1,8 @@
 """Lends one database, with the sessions that `session_pool` keeps, to one test after another.
 
-Between two tests, the rows are deleted and the sequences restarted. The database is replaced by a
-new clone if a test has changed the schema, or has written so much that dead rows would slow others.
+Between two tests, the rows and the application's objects are deleted, the sequences restarted and
+replaced functions restored. After any other change of the catalog, or if dead rows would slow later
+tests, the database is replaced by a new clone.
 """
 
 import socket
@@ -33,8 +34,17 @@ RESTART_SEQUENCES = """
       pg_sequence_last_value(seqrelid) is not null), ', ')
     from pg_sequence"""
 
+FUNCTIONS = """
+    select oid, pg_get_functiondef(oid), row(proowner, proacl)::text
+    from pg_proc where pronamespace = 'pgq_sql'::regnamespace and prokind = 'f'"""
+
 DROP_APPLICATION = """
     do $$ declare name text; begin
+      for name in select oid::regnamespace from pg_namespace where {is_new} and nspname !~ '^pg_'
+        and nspname not in ('public', 'pgq_sql')
+      loop
+        execute format('drop schema %s cascade', name);
+      end loop;
       for name in
         select oid::regclass from pg_class
         where relnamespace = 'public'::regnamespace and relkind = 'r'
@@ -75,15 +85,28 @@ class Clone:
     def reset(self):
         """Undo what a test has done, and return whether that was possible."""
         with suppress(psycopg.Error):
-            self._conn.execute(DROP_APPLICATION)
+            if not self._restore_functions():
+                return False
+            self._conn.execute(DROP_APPLICATION.format(is_new=self._is_new))
             if self._conn.execute(self._summary, prepare=True).fetchall() == self._first_summary:
                 self._conn.execute(self._delete_rows)
                 self._conn.execute("select pg_stat_reset()")
                 return True
         return False
 
+    def _restore_functions(self):
+        """Undo replacements. Return False if a function is new, or has other privileges."""
+        for oid, definition, access in self._conn.execute(f"{FUNCTIONS} and {self._is_new}"):
+            first_definition, first_access = self._functions.get(oid, (None, None))
+            if access != first_access:
+                return False
+            if definition != first_definition:
+                self._conn.execute(first_definition)
+        return True
+
     def _describe(self):
         execute = self._conn.execute
+        self._functions = {oid: rest for oid, *rest in execute(FUNCTIONS)}
         tables = execute(TABLES).fetchall()
         kept = [name for name, is_catalog, has_rows in tables if is_catalog or has_rows]
         emptied = ",".join(name for name, _, _ in tables if name not in kept)
@@ -91,12 +114,15 @@ class Clone:
         self._delete_rows = DELETE_ROWS.format(tables=emptied, restart_sequences=restart_sequences)
 
         (transaction,) = execute("select pg_current_xact_id()::xid::text").fetchone()
-        is_new = f"age(xmin) < age('{transaction}'::xid)"
+        self._is_new = f"age(xmin) < age('{transaction}'::xid)"
         # The schemas of temporary tables remain after the end of their sessions.
-        conditions = {"pg_namespace": "nspname !~ '^pg_(toast_)?temp_'"}
+        counted = {"pg_namespace": "nspname !~ '^pg_(toast_)?temp_'"}
+        # `_restore_functions` writes to these catalogs, and has compared the functions.
+        may_be_new = {"pg_proc": "pronamespace = 'pgq_sql'::regnamespace", "pg_depend": "true"}
         summaries = [
-            f"select row(count(*), count(*) filter (where {is_new})) from {name}"
-            f" where {conditions.get(name, 'true')}"
+            f"select row(count(*), count(*) filter ("
+            f" where {self._is_new} and not {may_be_new.get(name, 'false')}))"
+            f" from {name} where {counted.get(name, 'true')}"
             for name in kept
         ]
         summaries += [

@@ -141,12 +141,14 @@ def _find_function(conn, name):
 
 
 def _redefine(conn, function, body):
-    # The copy keeps the function's name because bodies qualify their arguments with it.
-    schema = f"injected_{next(_serial)}"
-    conn.execute(f"create schema {schema}")
-    conn.execute(function.definition.replace("FUNCTION pgq_sql.", f"FUNCTION {schema}.", 1))
-    arguments = ", ".join(f"${n + 1}" for n in range(function.inputs))
-    body = body.replace("ORIGINAL", f"{schema}.{function.name}({arguments})")
+    # A new schema discards the plans of all sessions, so it is created only if needed.
+    if "ORIGINAL" in body:
+        # The copy keeps the function's name because bodies qualify their arguments with it.
+        schema = f"injected_{next(_serial)}"
+        conn.execute(f"create schema {schema}")
+        conn.execute(function.definition.replace("FUNCTION pgq_sql.", f"FUNCTION {schema}.", 1))
+        arguments = ", ".join(f"${n + 1}" for n in range(function.inputs))
+        body = body.replace("ORIGINAL", f"{schema}.{function.name}({arguments})")
     conn.execute(f"""
         create or replace function {function.name}({function.arguments}) returns {function.result}
         language plpgsql {function.volatility} security {function.security}

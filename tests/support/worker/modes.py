@@ -13,26 +13,17 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from importlib import import_module
 from pkgutil import resolve_name
-from typing import Any
 
-from pgq_sql import AsyncClient, AsyncWorker, BatchConsumer, Client, Consumer, Worker, testing
-from pgq_sql.tasks import Tasks, async_current_job, current_job
+from pgq_sql import AsyncClient, AsyncWorker, BatchConsumer, Consumer, Worker, testing
 
 QUEUE = "q"
 RUNNERS = ("threads", "loop", "processes", "loop in processes", "drain", "async drain")
 
-tasks = Tasks(Client())
 
-
-@tasks.task(queue=QUEUE)
-def task(function: str, value: Any) -> Any:
-    return resolve_name(function)(current_job(), value)
-
-
-@tasks.task(queue=QUEUE)
-async def async_task(function: str, value: Any) -> Any:
-    return await resolve_name(function)(async_current_job(), value)
+def _typed():
+    return import_module("support.worker.mode_tasks")
 
 
 def call(function, work):
@@ -84,8 +75,8 @@ class Mode:
         arguments = {"function": f"{function.__module__}:{function.__name__}", "value": value}
         if not self.typed:
             return client.enqueue(QUEUE, arguments, **options).job_id
-        with tasks.bind(client):
-            chosen = async_task if inspect.iscoroutinefunction(function) else task
+        with _typed().tasks.bind(client):
+            chosen = _typed().async_task if inspect.iscoroutinefunction(function) else _typed().task
             return chosen.using(**options).enqueue(**arguments).job_id
 
     def run(self, client, handlers=None, *, reraise=False, **options):
@@ -97,7 +88,7 @@ class Mode:
         if not self.is_drain:
             with self._worker(client, handlers, options) as (_, run):
                 return run(until_idle=True)
-        handlers = tasks if self.typed else self._adapted(handlers)
+        handlers = _typed().tasks if self.typed else self._adapted(handlers)
         if not self.is_async:
             return testing.drain(client, handlers, reraise=reraise)
 
@@ -136,8 +127,8 @@ class Mode:
         assert not (self.typed and handlers), "a typed mode runs only the jobs of `enqueue`"
         if not self.is_async:
             if self.typed:
-                with tasks.bind(client):
-                    worker = tasks.worker(**options)
+                with _typed().tasks.bind(client):
+                    worker = _typed().tasks.worker(**options)
                     yield worker, worker.run
             else:
                 worker = Worker(client, self._adapted(handlers), **options)
@@ -151,8 +142,8 @@ class Mode:
         own = AsyncClient(client._database.conninfo)
         with ExitStack() as stack:
             if self.typed:
-                stack.enter_context(tasks.bind(client, own))
-                worker = tasks.async_worker(**options)
+                stack.enter_context(_typed().tasks.bind(client, own))
+                worker = _typed().tasks.async_worker(**options)
             else:
                 worker = AsyncWorker(own, self._adapted(handlers), **options)
             yield worker, lambda **arguments: asyncio.run(run(**arguments))
