@@ -13,7 +13,7 @@ NEW_VENV ?= $(VENV)/new-python
 LOWEST_VENV ?= $(VENV)/lowest
 # npm writes this file when it has installed the library that draws the site's diagrams.
 MERMAID := tools/site/node_modules/.package-lock.json
-# `auto` is two processes per core (tests/conftest.py). A file's tests share module fixtures.
+# tests/conftest.py chooses the number of processes. A file's tests share module fixtures.
 PYTEST_OPTIONS := -n auto --dist loadfile
 PYTEST := $(BIN)/python -m pytest $(PYTEST_OPTIONS)
 

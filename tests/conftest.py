@@ -140,10 +140,14 @@ def pytest_collection_modifyitems(config, items):
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
-    """Run two processes per core, because many tests wait on timers and locks."""
+    """Run two processes per core, because many tests wait on timers and locks.
+
+    The core tests rarely wait, and each further process would repeat the start-up.
+    """
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
     most = MAX_PROCESSES if _choice(config).dsn is None else running_server.MAX_PROCESSES
-    return min(2 * (cores or 1), most)
+    per_core = 1 if _target(config) == "core" else 2
+    return min(per_core * (cores or 1), most)
 
 
 def pytest_report_header(config):

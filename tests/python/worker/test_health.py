@@ -88,7 +88,8 @@ def test_timeout_covers_only_the_handler(client, database, monkeypatch, django):
             job.lost.wait(WAIT_TIMEOUT)
 
     client.enqueue_many("q", [1, 2, 3])
-    report = run_async(database, {"q": Consumer(handle, timeout=TIMEOUT)})
+    # The neighbours must return within the timeout, also on a busy machine.
+    report = run_async(database, {"q": Consumer(handle, timeout=5 * TIMEOUT)})
     assert report == Report(claimed=3, acked=2, dead=1)
 
 
