@@ -42,7 +42,8 @@ def main(argv):
 
 def run_tests(arguments: list[str]) -> int:
     with tempfile.NamedTemporaryFile() as report:
-        pytest = [sys.executable, "-m", "pytest", "-m", "", "--no-reuse", *arguments]
+        options = ["-m", "", "--no-reuse", "--numprocesses=auto", "--dist=loadfile"]
+        pytest = [sys.executable, "-m", "pytest", *options, *arguments]
         if status := subprocess.call([*pytest, f"--junitxml={report.name}"], cwd=ROOT):
             return status
         cases = ElementTree.parse(report.name).iter("testcase")

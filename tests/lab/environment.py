@@ -70,11 +70,12 @@ def describe(server):
 
 
 class PytestRun:
-    """Runs pytest in a subprocess, with the tests marked `lab`, and parses its summary."""
+    """Runs pytest in a subprocess, for all tiers and without reuse, and parses its summary."""
 
     def __init__(self, *arguments, **environ):
+        options = ["-q", "--tb=short", "-m", "", "--no-reuse"]
         process = subprocess.run(
-            [sys.executable, "-m", "pytest", "-q", "--tb=short", "-m", "", *arguments],
+            [sys.executable, "-m", "pytest", *options, *arguments],
             cwd=ROOT,
             env=os.environ | {"PYTHONPATH": str(ROOT / "tests")} | environ,
             capture_output=True,

@@ -98,7 +98,9 @@ def includes(target, item):
     name = item.nodeid.removeprefix("tests/python/")
     if target in REPEATED:
         return name.startswith(REPEATED[target]) and not item.get_closest_marker("one_version")
-    is_core = bool(item.get_closest_marker("core")) or name in detectors()
+    # `make test` does not import a file whose text lacks the marker.
+    is_marked = bool(item.get_closest_marker("core")) and may_include("core", item.path)
+    is_core = is_marked or name in detectors()
     return is_core == (target == "core")
 
 

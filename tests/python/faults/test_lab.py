@@ -79,7 +79,7 @@ def test_the_tests_fail_if_all_are_skipped(monkeypatch, tmp_path, body, status):
     )
     (tmp_path / "test_one.py").write_text(f"import pytest\ndef test(): {body}")
 
-    assert main(["tests", str(tmp_path)]) == status
+    assert main(["tests", "-p", "xdist.plugin", "-n0", str(tmp_path)]) == status
 
 
 def test_an_unreached_claim_path_fails_an_experiment(monkeypatch, capsys):

@@ -9,13 +9,13 @@ from support.guards import assert_lists
 from support.postgres.servers import ROOT
 
 PAGE = (ROOT / "docs/internals/models.md").read_text()
-QUICK = {"lease-true", "lease-TOKEN_NOT_CHECKED"}
+IN_CI = {"lease-true", "lease-TOKEN_NOT_CHECKED"}
 
 
 @pytest.mark.skipif(bool(missing()), reason=f"not installed: {', '.join(missing())}")
 @pytest.mark.parametrize(
     "case",
-    [case if str(case) in QUICK else pytest.param(case, marks=pytest.mark.lab) for case in cases()],
+    [case if str(case) in IN_CI else pytest.param(case, marks=pytest.mark.lab) for case in cases()],
     ids=str,
 )
 def test_model(case):

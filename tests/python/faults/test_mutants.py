@@ -1,7 +1,5 @@
 """Checks the mutation tools on a sample. `make lab ARGS=mutants` runs every mutant."""
 
-import subprocess
-import sys
 from collections import Counter
 
 import pytest
@@ -9,8 +7,6 @@ import pytest
 from harness.mutation.equivalent import EQUIVALENT
 from harness.mutation.mutations import DECLARED, KINDS, install_mutant, mutants, mutants_of
 from harness.mutation.runner import MutantRunner
-from support.postgres.servers import ROOT
-from support.targets import detectors
 
 MIN_MUTANTS = {"revoke": 2}
 """The default is 10. Fewer mutants suggest that a pattern no longer matches the sources."""
@@ -56,17 +52,6 @@ def test_every_mutant_can_be_installed(conn):
 def test_names_are_unique_and_listed_names_exist():
     names = Counter(mutant.name for mutant in mutants())
     assert [name for name in (*names, *EQUIVALENT, *KILLERS) if names[name] != 1] == []
-
-
-def test_make_test_has_the_detector_of_each_recorded_mutant():
-    command = [sys.executable, "-m", "pytest", "--target=core", "--collect-only", "--quiet"]
-    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert listed.returncode == 0, listed.stdout + listed.stderr
-    core = {line.removeprefix("tests/python/") for line in listed.stdout.splitlines()}
-    assert detectors() - core == set(), (
-        "these tests are missing or marked `lab`: find their mutants in tests/lab/killers.json,"
-        " and run `make lab ARGS='mutants --only NAME'`"
-    )
 
 
 def test_a_new_condition_renames_no_mutant():

@@ -14,9 +14,9 @@ import pytest
 
 from pgq_sql._local_server._launcher import installations
 from pgq_sql._schema import _releases
+from support.cases import lab
 from support.fixtures import CHOICE
 from support.install import plain_sql
-from support.install.cases import lab
 from support.install.install_methods import INSTALL_METHODS, NEWEST, alembic
 from support.install.restore import (
     assert_queues_work,

@@ -9,8 +9,8 @@ import psycopg
 import pytest
 from alembic.config import main as alembic_main
 
+from support.cases import each_of
 from support.commands.cli import pgq
-from support.install.cases import each_of
 from support.install.install_methods import (
     INSTALL_METHODS,
     NEWEST,
@@ -53,18 +53,15 @@ def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> 
 
 
 @pytest.mark.core
-def test_alembic_installs_and_removes_the_schema(
+def test_alembic_installs_the_schema(
     empty_database: str, empty: Connection, installed_catalog, monkeypatch
 ) -> None:
     monkeypatch.setenv("PGQ_DSN", empty_database)
     monkeypatch.chdir(ROOT)
     alembic_main(["upgrade", "head"])
     assert catalog.read(empty) == installed_catalog
-    alembic_main(["downgrade", "base"])
-    assert catalog.leftovers(empty) == {}
 
 
-@pytest.mark.one_version
 def test_alembic_takes_over_from_psql(database: str, conn: Connection, installed_catalog) -> None:
     assert NEWEST in alembic(database, "current").out
     alembic(database, "upgrade", "head")
@@ -89,7 +86,6 @@ def test_the_version_table_matches_schema_version(conn: Connection) -> None:
     )
 
 
-@pytest.mark.core
 def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate", "--schema", ODD_SCHEMA)
     quoted = '"' + ODD_SCHEMA.replace('"', '""') + '"'

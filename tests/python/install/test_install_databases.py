@@ -9,8 +9,8 @@ import pytest
 import pgq_sql
 from pgq_sql import VersionMismatch
 from pgq_sql._schema import _install, _versions
+from support.cases import lab
 from support.fixtures import dbname_of
-from support.install.cases import lab
 from support.install.install_methods import NEWEST, alembic, application, pgq
 from support.install.upgrade import PREVIOUS
 from support.postgres.servers import ROOT, wait_until

@@ -10,8 +10,8 @@ import pytest
 from psycopg import sql
 
 from pgq_sql._schema import _install
+from support.cases import lab
 from support.fixtures import CHOICE
-from support.install.cases import lab
 from support.install.restore import assert_queues_work, populate, same_rows
 from support.install.upgrade import PREVIOUS
 from support.postgres.private_server import PrivateServer, bindir_for

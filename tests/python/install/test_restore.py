@@ -4,8 +4,8 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _install
+from support.cases import lab
 from support.fixtures import CHOICE, dbname_of
-from support.install.cases import lab
 from support.install.install_methods import NEWEST, alembic, pgq, psql, run
 from support.install.restore import assert_queues_work, copy, login, populate, programs, same_rows
 from support.install.upgrade import OLDER, previous_in_ci

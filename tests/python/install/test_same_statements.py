@@ -23,8 +23,8 @@ from psycopg import sql
 import pgq_sql.alembic
 from pgq_sql._schema import _install
 from pgq_sql._schema._split import split
+from support.cases import lab
 from support.commands.cli import pgq, pgq_json
-from support.install.cases import lab
 from support.install.install_methods import NEWEST, ODD_SCHEMA
 from support.install.upgrade import OLDER, PREVIOUS
 from support.postgres.servers import ROOT

@@ -12,7 +12,7 @@ import pytest
 import pgq_sql
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from support.install.cases import lab
+from support.cases import lab
 from support.install.releases import tree
 from support.install.upgrade import PREVIOUS
 from support.postgres.servers import wait_until

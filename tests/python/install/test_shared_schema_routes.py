@@ -7,8 +7,8 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _install
+from support.cases import each_of, each_pair
 from support.install import plain_sql
-from support.install.cases import each_of, each_pair
 from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.shared_schema import add_application, application
 from support.install.upgrade import (

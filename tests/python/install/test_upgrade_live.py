@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from pgq_sql._schema import _releases
-from support.install.cases import each_pair
+from support.cases import each_pair
 from support.install.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.install.upgrade import (
     PREVIOUS,

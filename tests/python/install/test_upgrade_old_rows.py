@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _install
-from support.install.cases import each_pair
+from support.cases import each_pair
 from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.upgrade import (
     OLDER,
@@ -175,7 +175,7 @@ def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, 
 
 
 @from_0013
-@pytest.mark.parametrize("end", ["0013", pytest.param("0001", marks=pytest.mark.lab)])
+@pytest.mark.parametrize("end", ["0013", "0001"])
 @pytest.mark.lab
 def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
     history = column(conn, HISTORY)

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from pgq_sql._schema import _install
-from support.install.cases import lab
+from support.cases import lab
 from support.install.install_methods import NEWEST
 from support.install.upgrade import column, migrate, script, value
 from support.postgres.servers import wait_for_lock

@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.cases import lab
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 from support.schema.injection import BLOCK, blocked_call, inject, insert_at, wrap
@@ -17,10 +18,6 @@ DRAIN = """
 REMOVE = "select pgq_sql._remove_drained_lanes(1, 100)"
 
 
-def slow(*values):
-    return pytest.param(*values, marks=pytest.mark.lab)
-
-
 @pytest.fixture(autouse=True)
 def ten_drained_lanes(conn):
     conn.execute("""
@@ -29,8 +26,8 @@ def ten_drained_lanes(conn):
     conn.execute(DRAIN)
 
 
-@pytest.mark.parametrize("call", [ENQUEUE, slow(ENQUEUE_MANY), slow(PUBLISH)])
-@pytest.mark.parametrize("level", ["repeatable read", slow("serializable"), slow("read committed")])
+@pytest.mark.parametrize("call", [ENQUEUE, lab(ENQUEUE_MANY), lab(PUBLISH)])
+@pytest.mark.parametrize("level", ["repeatable read", lab("serializable"), lab("read committed")])
 def test_producer_with_a_snapshot_from_before_the_removal(conn, connect, level, call):
     with conn.transaction():
         conn.execute(f"set transaction isolation level {level}; select from pgq_sql.lane")
@@ -39,7 +36,7 @@ def test_producer_with_a_snapshot_from_before_the_removal(conn, connect, level, 
     assert len(claim(conn)) == 1
 
 
-@pytest.mark.parametrize("end", ["commit", slow("rollback")])
+@pytest.mark.parametrize("end", ["commit", lab("rollback")])
 def test_producer_during_an_uncommitted_removal(conn, connect, end):
     remover = connect(autocommit=False)
     assert scalar(remover, REMOVE) == 10

@@ -51,7 +51,7 @@ WRITES = """select sum(n)::bigint, (sum(n) filter (where relname = 'job'))::bigi
 ENTRIES = """select sum(pg_stat_get_xact_tuples_returned(indexrelid))::bigint
     from pg_index where indrelid >= 16384"""
 
-# These two limits on reads exceed the sizes of the quick test.
+# These two limits on reads exceed the sizes that CI uses.
 LOWER_LIMITS = redefine("_max_expired_run", "return 1000;"), wrap("_backlog", before="$2 := 1000;")
 
 # A fifth of the backlog would change the kind of work in these states, because parking treats a

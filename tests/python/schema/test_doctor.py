@@ -4,7 +4,7 @@ import pytest
 
 from support.postgres.servers import ROOT
 from support.schema.cost import STOPPED_CLOCK, buffers
-from support.schema.injection import inject, no_catalog_checks
+from support.schema.injection import inject
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 
@@ -20,11 +20,6 @@ def later(admin, conn):
     admin.execute(CLOCK.encode())
     conn.execute("set test.ahead = '10 min'")
     return conn
-
-
-@pytest.fixture
-def quick_doctor(conn):
-    inject(conn, no_catalog_checks)
 
 
 def found(conn, finding):

@@ -9,7 +9,6 @@ import pytest
 
 from support.postgres.servers import ROOT, wait_until
 from support.postgres.sql import scalar
-from support.schema.injection import inject, no_catalog_checks
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 JOB_PERSISTENCE = "select relpersistence from pg_class where oid = 'pgq_sql.job'::regclass"
@@ -20,11 +19,6 @@ def clock(admin, conn):
     admin.execute(CLOCK.encode())
     conn.execute("set test.ahead = '0'")
     conn.execute("select pgq_sql.create_queue('q', max_attempts => 5)")
-
-
-@pytest.fixture
-def quick_doctor(conn):
-    inject(conn, no_catalog_checks)
 
 
 def wait(conn, duration):

@@ -17,7 +17,7 @@ from support.schema.schema_lint import INLINED
 pytestmark = pytest.mark.alone
 
 LOAD = 100_000
-QUICK_LOAD = 20_000
+SMALL_LOAD = 20_000
 MAX_PAGES = 600
 """The limit per call. A table of LOAD jobs has about 6,000 pages."""
 
@@ -510,7 +510,7 @@ def excessive_pages(plans):
     return {name: n for name, n in pages.items() if n >= PAGE_LIMITS.get(name, MAX_PAGES)}
 
 
-def prepare(admin, case, size=QUICK_LOAD):
+def prepare(admin, case, size=SMALL_LOAD):
     """Set up a case, and return a session that cached its plans before the load."""
     rows, loaded, analysed = CASES[case]
     load(admin, rows)
@@ -545,7 +545,7 @@ def test_round_robin_scans_are_bounded(admin, case):
         """select pgq_sql.alter_queue('grouped', options => '{"group_order": "round_robin"}')"""
     )
     admin.execute("analyze")
-    load(admin, QUICK_LOAD)
+    load(admin, SMALL_LOAD)
     if CASES[case][2] == "after":
         admin.execute("analyze")
     # Round robin steps through the groups of a queue.
@@ -569,7 +569,7 @@ def test_scans_under_named_limits_are_bounded(admin, analysed):
     """The third claim from each queue is stopped by the limit, and the fourth is refused."""
     session = Session(admin)
     admin.execute("analyze")
-    load(admin, QUICK_LOAD)
+    load(admin, SMALL_LOAD)
     if analysed == "after":
         admin.execute("analyze")
     bounds = {
@@ -591,8 +591,8 @@ def test_scans_under_named_limits_are_bounded(admin, analysed):
 @pytest.mark.parametrize(
     ("case", "size"),
     [
-        ("loaded with statistics of an empty table", QUICK_LOAD),
-        pytest.param("loaded and analysed", QUICK_LOAD, marks=pytest.mark.lab),
+        ("loaded with statistics of an empty table", SMALL_LOAD),
+        pytest.param("loaded and analysed", SMALL_LOAD, marks=pytest.mark.lab),
         *(pytest.param(case, LOAD, marks=pytest.mark.lab) for case in CASES),
     ],
 )

@@ -17,7 +17,7 @@ HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 SETTINGS = "max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter"
 CLOCK = """
     create or replace function pgq_sql._now() returns timestamptz language sql
-    return coalesce(current_setting('test.now', true), '2100-01-01Z')::timestamptz"""
+    return coalesce(nullif(current_setting('test.now', true), ''), '2100-01-01Z')::timestamptz"""
 
 
 def settings(conn, view="jobs", where="true"):

@@ -15,7 +15,7 @@ MOST_ATTEMPTS = 2**31 - 1
 # The clock stands still, except where the test moves it.
 CLOCK = """
     create or replace function pgq_sql._now() returns timestamptz language sql
-    return coalesce(current_setting('test.now', true), '2100-01-01Z')::timestamptz"""
+    return coalesce(nullif(current_setting('test.now', true), ''), '2100-01-01Z')::timestamptz"""
 DUE = "select set_config('test.now', run_at::text, false) from pgq_sql.jobs where queue = %s"
 FAIL = "select pgq_sql.retry(job_id, token) from pgq_sql.claim(%s, 'w')"
 LIFETIME = "select dead_at - enqueued_at from pgq_sql.dead_jobs where queue = %s"

@@ -3,12 +3,8 @@
 import pytest
 
 from support.postgres.sql import scalar
-from support.schema.injection import inject, no_catalog_checks
 
-
-@pytest.fixture(autouse=True)
-def quick_doctor(conn):
-    inject(conn, no_catalog_checks)
+pytestmark = pytest.mark.usefixtures("quick_doctor")
 
 
 def set_clock(conn, time):

@@ -33,7 +33,6 @@ def counts():
     return count(ROOT)
 
 
-@pytest.mark.core
 def test_the_page_is_fresh():
     assert PAGE.read_text() == render(ROOT), "run make reference"
 

@@ -1,13 +1,11 @@
 """A clock that `pages.set_clock` sets without replacing a function.
 
-Replacing `_now` discards the plans of all functions, and keeps later tests from using the database.
+Replacing `_now` discards the plans of all functions, which the next test must then make again.
 """
 
 import psycopg
 
-from support.postgres.servers import ROOT
-
-NO_CATALOG_CHECKS = ROOT / "tests/sql/support/no_catalog_checks.sql"
+from support.schema.injection import inject, no_catalog_checks
 
 # Every transaction sees the current value of a sequence. Both values are in microseconds.
 INSTALL = """
@@ -26,5 +24,4 @@ def install_settable_clock(dsn):
     """Install the clock, which shows the real time at first, and skip doctor's catalog checks."""
     with psycopg.connect(dsn) as conn:
         conn.execute(INSTALL)
-        conn.execute("set search_path = pgq_sql")
-        conn.execute(NO_CATALOG_CHECKS.read_bytes())
+        inject(conn, no_catalog_checks)
