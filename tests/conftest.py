@@ -128,8 +128,11 @@ def pytest_ignore_collect(collection_path, config):
     return None
 
 
+@pytest.hookimpl(tryfirst=True)  # before -m selects tests
 def pytest_collection_modifyitems(config, items):
     for item in items:
+        if targets.only_in_lab(item):
+            item.add_marker("lab")
         if item.get_closest_marker("lab"):
             item.add_marker(pytest.mark.timeout(LAB_TIMEOUT))
     if target := _target(config):

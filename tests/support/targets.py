@@ -92,10 +92,20 @@ test that depends on the version of neither Python nor Django.
 
 REPEATED = {"versioned": VERSIONED, "python": PYTHON}
 
+CHILD_TARGETS = {"processes": "full", "loop in processes": "python"}
+"""The only target of a case whose mode starts a child process, which takes a second."""
+
+
+def only_in_lab(item):
+    """Return whether a case needs the marker `lab`, because its only target omits its file."""
+    return _child_target(item) == "python" and not may_include("python", item.path)
+
 
 def includes(target, item):
     """Return whether a collected test belongs to the target."""
     name = item.nodeid.removeprefix("tests/python/")
+    if _child_target(item) not in (None, target):
+        return False
     if target in REPEATED:
         return name.startswith(REPEATED[target]) and not item.get_closest_marker("one_version")
     # `make test` does not import a file whose text lacks the marker.
@@ -122,3 +132,8 @@ def detectors():
         re.sub(r"^tests/sql/(.*)\.sql$", r"schema/test_pgtap.py::test_pgtap[\1]", name)
         for name in recorded
     }
+
+
+def _child_target(item):
+    mode = item.callspec.params.get("mode") if hasattr(item, "callspec") else None
+    return CHILD_TARGETS.get(getattr(mode, "runner", None))

@@ -1,5 +1,6 @@
 """Crosses every operation on a job with every feature of a job. See harness/lifecycle/."""
 
+import itertools
 from contextlib import ExitStack
 
 import pytest
@@ -142,9 +143,11 @@ def check_delay(cell, expected):
 
 
 def cells():
+    """CI runs every fourth cell of the main operations, and the lab all others."""
+    numbers = itertools.count()
     for operation, row in OPERATIONS.items():
         for feature in FEATURES:
-            marks = [pytest.mark.lab] * row.in_lab
+            marks = [pytest.mark.lab] if row.in_lab or next(numbers) % 4 else []
             yield pytest.param(row, FEATURES[feature], id=f"{operation}: {feature}", marks=marks)
 
 

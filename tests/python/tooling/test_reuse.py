@@ -56,6 +56,15 @@ def test_a_session_does_not_keep_a_removed_default(lend, template):
         assert "77MB" not in (scalar(one, "show work_mem"), scalar(other, "show work_mem"))
 
 
+def test_a_closed_database_refuses_connections(server, lend, template):
+    with lend(template) as dsn:
+        psycopg.connect(dsn).close()
+    with lend(template) as dsn:
+        server.execute(f"alter database {dbname_of(dsn)} allow_connections false")
+        with pytest.raises(psycopg.OperationalError, match="not currently accepting"):
+            psycopg.connect(dsn)
+
+
 def test_a_new_connection_has_another_session(server, database):
     pids = set()
     for _ in range(3):

@@ -155,7 +155,8 @@ class Lender:
             self._pool.stdout.readline()
             yield self._through_pool.dsn(clone.name, self._server.owner)
             no_session_left(self._server, clone.name)
-            if clone.reset():
+            # A test may have borrowed two clones of the template.
+            if template not in self._clones and clone.reset():
                 self._clones[template] = clone
                 stack.pop_all()
 

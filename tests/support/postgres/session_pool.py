@@ -42,11 +42,13 @@ RESET = b"""
     close all; reset session authorization; reset all; deallocate all; unlisten *; discard temp;
     discard sequences; select pg_advisory_unlock_all(), pg_stat_force_next_flush();"""
 
-# A session keeps the values that ALTER DATABASE ... SET and ALTER ROLE ... SET had at its start.
-# While there are any, this statement has no effect, and sessions are neither kept nor reused.
+# The server applies the defaults of roles and databases, and limits on connections, only when a
+# session begins. While there are any, this returns no row, and no session is kept or reused.
 RENAME = b"""
     select set_config('application_name', $name$%s$name$, false), 'renamed'
-    where not exists (select from pg_db_role_setting)"""
+    from pg_database
+    where datname = current_database() and datallowconn and datconnlimit = -1 and datacl is null
+      and not exists (select from pg_db_role_setting)"""
 
 
 def message(kind, body):
