@@ -124,7 +124,8 @@ def test_a_move_does_not_deadlock_with_a_declaration(stage):
         run_step(mover, "count(*) from _lock_for_move(array(select id from queue))")
         call = Call(starter, f"select {DECLARE}")
         wait_for_lock(stage.conn, starter.info.backend_pid)
-        run_step(mover, "_delete_moved_schedules('{q}')")
+        # The server could end either call of a deadlock.
+        mover.execute("select _delete_moved_schedules('{q}')")
     assert call.end() == "unchanged"
 
 

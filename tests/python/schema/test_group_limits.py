@@ -284,12 +284,20 @@ def test_a_widened_scan_does_not_read_the_scheduled_retries_of_an_unlimited_grou
     q.execute("select retry(job_id, token, delay => '1 hour') from claim('q', 'w', 200)")
     add(q, "a")
     can_start = "select _group_may_start(_find_queue('q'), 'a', '-infinity', _new_write_limit())"
-    # The first call marks the entries of old row versions as dead.
-    assert scalar(q, can_start)
-    with q.transaction():
-        before = scalar(q, ENTRIES)
+
+    def entries():
+        # The first call marks the entries of old row versions as dead.
         assert scalar(q, can_start)
-        assert scalar(q, ENTRIES) - before < 50
+        with q.transaction():
+            before = scalar(q, ENTRIES)
+            assert scalar(q, can_start)
+            return scalar(q, ENTRIES) - before
+
+    assert entries() < 50
+    # It reads the running jobs once. Only a group with a limit needs a second scan to count them.
+    add(q, "a", 100)
+    assert len(claim(q, 100)) == 100
+    assert entries() < 150
 
 
 @pytest.mark.parametrize("delay", ["0", "1 hour"])
