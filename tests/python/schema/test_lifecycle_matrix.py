@@ -1,6 +1,5 @@
 """Crosses every operation on a job with every feature of a job. See harness/lifecycle/."""
 
-import itertools
 from contextlib import ExitStack
 
 import pytest
@@ -143,11 +142,12 @@ def check_delay(cell, expected):
 
 
 def cells():
-    """CI runs every fourth cell of the main operations, and the lab all others."""
-    numbers = itertools.count()
+    """CI crosses each main operation with every fourth feature, and shifts them for the next."""
+    main = [name for name, row in OPERATIONS.items() if not row.in_lab]
     for operation, row in OPERATIONS.items():
-        for feature in FEATURES:
-            marks = [pytest.mark.lab] if row.in_lab or next(numbers) % 4 else []
+        for number, feature in enumerate(FEATURES):
+            in_ci = operation in main and (number - main.index(operation)) % 4 == 0
+            marks = [] if in_ci else [pytest.mark.lab]
             yield pytest.param(row, FEATURES[feature], id=f"{operation}: {feature}", marks=marks)
 
 
